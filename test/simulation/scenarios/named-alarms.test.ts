@@ -215,6 +215,19 @@ test("an alarm is shown from its second failure, counts as failed after ten, goe
   expect([story.alarm, Object.keys(story.named ?? {})]).toEqual([null, ["renew"]]);
 });
 
+test("a retry of the alarm without a name does not discard the step of a name that runs", () => {
+  const story = new NamesStory({ renew: {} });
+  story.service.failing.add("plain");
+  story.service.onAlarm = (name) => name === "renew" && story.sleep(500);
+  story.send("plain:0");
+  story.untilCount("plain", 4, 60_000);
+  story.send("renew:200");
+  story.untilCount("renew", 1, 1_000);
+  expect(story.retry()).toBe(0);
+  story.pass(2_000);
+  expect(story.service.count("renew")).toBe(1);
+});
+
 test("a retry does not discard the step of another name that runs", () => {
   const story = new NamesStory({ charge: { attempts: 1 }, renew: {} });
   story.service.failing.add("charge");

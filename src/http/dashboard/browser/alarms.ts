@@ -116,7 +116,8 @@ async function findAlarms(prefix: string): Promise<AlarmJson[]> {
     const page = await call("Alarms", {
       prefix,
       phases: [LATE, FAILED],
-      retrying: true,
+      // A node of 0.7.0 refuses this field, and counts no retrying alarms.
+      ...((countsOf(prefix)?.retrying ?? 0) > 0 && { retrying: true }),
       after,
       limit,
     });

@@ -67,7 +67,8 @@ async function measureCounts(cluster: DelayedCluster, caller: Running): Promise<
   const timeCall = async (delays: Delays): Promise<number> => {
     await cluster.setDelays(delays);
     const { meanMs = NaN } = await caller.measure(0);
-    await Bun.sleep(Math.max(...Object.values(delays)) / 2); // delayed data would hold back the next call's
+    // A call may leave a message on its way, as a release does. It and its response would hold back the next call's data.
+    await Bun.sleep(1.5 * Math.max(...Object.values(delays)));
     return meanMs;
   };
   const times = [await timeCall(NO_DELAYS), await timeCall(NO_DELAYS)];

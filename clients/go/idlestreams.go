@@ -38,21 +38,27 @@ type idleMember struct {
 	// Whether a call has named the stream.
 	isAwaited bool
 	// Gets the result of wait when the stream leaves.
-	left chan *Error
+	left chan idleOutcome
+}
+
+// idleOutcome has the failure of the shared call, or the time that it has spent of the next read's timeout.
+type idleOutcome struct {
+	failure *Error
+	spent   time.Duration
 }
 
 // wait returns when the stream should read again: at once until a shared call names it. It fails if the node stays out of
 // reach.
-func (i *idleStreams) wait(ctx context.Context, side *streamSide) *Error {
+func (i *idleStreams) wait(ctx context.Context, side *streamSide) idleOutcome {
 	member := i.join(side)
 	if member == nil {
-		return nil
+		return idleOutcome{}
 	}
 	select {
-	case failure := <-member.left:
-		return failure
+	case outcome := <-member.left:
+		return outcome
 	case <-ctx.Done():
-		return nil
+		return idleOutcome{}
 	}
 }
 
@@ -66,7 +72,7 @@ func (i *idleStreams) join(side *streamSide) *idleMember {
 		return nil
 	}
 	_, node, _ := strings.Cut(side.id, "@")
-	member := &idleMember{left: make(chan *Error, 1)}
+	member := &idleMember{left: make(chan idleOutcome, 1)}
 	for _, group := range i.groups {
 		if group.node == node && len(group.members) < maxGroupStreams {
 			group.members[side.id] = member
@@ -76,18 +82,19 @@ func (i *idleStreams) join(side *streamSide) *idleMember {
 	ctx, cancel := context.WithCancel(context.Background())
 	group := &idleGroup{node: node, members: map[string]*idleMember{side.id: member}, cancel: cancel}
 	i.groups = append(i.groups, group)
-	go i.poll(ctx, side.client, side.pollPolicy(), group, group.markAwaitedLocked())
+	go i.poll(ctx, side.client, side.pollPolicy(0), group, group.markAwaitedLocked())
 	return member
 }
 
 // poll returns when the group is empty.
 func (i *idleStreams) poll(ctx context.Context, c *Client, p policy, group *idleGroup, ids []string) {
 	for len(ids) > 0 {
+		startedAt := time.Now()
 		response, err := call(ctx, c, p, api.AwaitStreams, &pb.AwaitStreamsRequest{Streams: ids})
 		i.mu.Lock()
 		if err == nil {
 			for _, id := range response.Ready {
-				i.leaveLocked(group, id, nil)
+				i.leaveLocked(group, id, idleOutcome{spent: time.Since(startedAt)})
 			}
 		} else if ctx.Err() == nil {
 			failure := asError(err)     // a transient one has outlasted the retries
@@ -95,7 +102,7 @@ func (i *idleStreams) poll(ctx context.Context, c *Client, p policy, group *idle
 				i.fallbackUntil, failure = time.Now().Add(idleFallbackTime), nil
 			}
 			for id := range group.members {
-				i.leaveLocked(group, id, failure)
+				i.leaveLocked(group, id, idleOutcome{failure: failure})
 			}
 		}
 		ids = group.markAwaitedLocked()
@@ -108,17 +115,17 @@ func (i *idleStreams) leave(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if group := i.groupOfLocked(id); group != nil {
-		i.leaveLocked(group, id, nil)
+		i.leaveLocked(group, id, idleOutcome{})
 	}
 }
 
-func (i *idleStreams) leaveLocked(group *idleGroup, id string, failure *Error) {
+func (i *idleStreams) leaveLocked(group *idleGroup, id string, outcome idleOutcome) {
 	member := group.members[id]
 	if member == nil {
 		return
 	}
 	delete(group.members, id)
-	member.left <- failure
+	member.left <- outcome
 	if len(group.members) == 0 {
 		i.groups = slices.DeleteFunc(i.groups, func(each *idleGroup) bool { return each == group })
 		group.cancel()

@@ -26,8 +26,9 @@ func (s *streamSide) carry() {
 	<-loops.close()
 }
 
-func (s *streamSide) pollPolicy() policy {
-	timeout := s.client.timeout + streamPollTime
+// pollPolicy has a timeout that is shorter by the time that AwaitStreams has spent.
+func (s *streamSide) pollPolicy(spent time.Duration) policy {
+	timeout := max(s.client.timeout-spent, min(s.client.timeout, minAttemptTime)) + streamPollTime
 	return policy{what: s.what, timeout: timeout, longPoll: streamPollTime, allowedInClose: true}
 }
 
@@ -68,7 +69,7 @@ func (s *streamSide) takeUnsent(batch *batchBuilder) (isLast, ok bool) {
 // write repeats a request until the node accepts it. It returns false if no further request may follow.
 func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) bool {
 	for {
-		response, err := callSince070(ctx, s.client, s.pollPolicy(), api.WriteStream, request)
+		response, err := callSince070(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
 		switch {
 		case err != nil:
 			s.end(s.brokenError(asError(err)))
@@ -92,15 +93,15 @@ func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
 		request.OfferedBytes = proto.Uint32(max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:])))
 	}
 	for {
-		if response := s.read(ctx, request); !response.GetFull() {
+		if response := s.read(ctx, request, 0); !response.GetFull() {
 			return response != nil
 		}
 	}
 }
 
 // read returns nil if the call has failed for good, and then ends the stream.
-func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest) *pb.ReadStreamResponse {
-	response, err := callSince070(ctx, s.client, s.pollPolicy(), api.ReadStream, request)
+func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest, spent time.Duration) *pb.ReadStreamResponse {
+	response, err := callSince070(ctx, s.client, s.pollPolicy(spent), api.ReadStream, request)
 	if err != nil {
 		s.end(s.brokenError(asError(err)))
 		return nil
@@ -122,21 +123,23 @@ func (s *streamSide) refuse() {
 func (s *streamSide) keepReading(ctx context.Context) {
 	idle := &s.client.idleStreams
 	defer idle.leave(s.id)
+	var waited idleOutcome
 	for sequence := uint64(1); s.awaitNextRead(ctx); sequence++ {
-		response := s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Sequence: sequence})
+		response := s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Sequence: sequence}, waited.spent)
 		if response == nil || !s.accept(response) {
 			return
 		}
 		if response.Idle {
-			if failure := idle.wait(ctx, s); failure != nil {
-				s.end(s.brokenError(failure))
+			if waited = idle.wait(ctx, s); waited.failure != nil {
+				s.end(s.brokenError(waited.failure))
 				return
 			}
 			continue
 		}
+		waited = idleOutcome{}
 		idle.leave(s.id)
 		if response.WantsReceipt && s.isFull() {
-			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: proto.Uint64(sequence)})
+			s.read(ctx, &pb.ReadStreamRequest{Stream: s.id, Received: proto.Uint64(sequence)}, 0)
 		}
 	}
 }
@@ -153,7 +156,7 @@ func (s *streamSide) awaitNextRead(ctx context.Context) bool {
 		if isFull, ok := s.awaitCapacity(); !ok || !isFull {
 			return ok
 		}
-		s.read(ctx, &pb.ReadStreamRequest{Stream: s.id})
+		s.read(ctx, &pb.ReadStreamRequest{Stream: s.id}, 0)
 	}
 }
 

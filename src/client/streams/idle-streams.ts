@@ -22,8 +22,8 @@ interface Member {
   readonly group: Group;
   /** Whether a call has named the stream. */
   isAwaited: boolean;
-  /** Resolves with the failure of the shared call, or null. */
-  readonly left: PromiseWithResolvers<HedgerowError | null>;
+  /** Resolves with the failure of the shared call, or with the milliseconds that it took. */
+  readonly left: PromiseWithResolvers<HedgerowError | number>;
 }
 
 /** Lets the idle streams of a client share their long polls. The shared call has the timeout and the retries of a read. */
@@ -40,24 +40,28 @@ export class IdleStreams {
     return idle;
   }
 
-  /** Resolves when the stream should read again: at once until a shared call names it. Throws if the node stays out of reach. */
-  async wait(id: string, signal: AbortSignal): Promise<void> {
-    if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil) return;
+  /**
+   * Resolves when the stream should read again: at once until a shared call names it. The result is the milliseconds that
+   * this call has spent of the read's timeout. Throws if the node stays out of reach.
+   */
+  async wait(id: string, signal: AbortSignal): Promise<number> {
+    if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil) return 0;
     const member = this.#members.get(id) ?? this.#join(id);
-    if (!member.isAwaited) return;
+    if (!member.isAwaited) return 0;
     const unfollow = onAbort(signal, () => this.leave(id));
-    const failure = await member.left.promise.finally(unfollow);
-    if (failure !== null) throw failure;
+    const outcome = await member.left.promise.finally(unfollow);
+    if (typeof outcome !== "number") throw outcome;
+    return outcome;
   }
 
   /** Called when a stream has got messages, or is over. */
-  leave(id: string, failure: HedgerowError | null = null): void {
+  leave(id: string, outcome: HedgerowError | number = 0): void {
     const member = this.#members.get(id);
     if (member === undefined) return;
     const { group, left } = member;
     this.#members.delete(id);
     group.members.delete(id);
-    left.resolve(failure);
+    left.resolve(outcome);
     if (group.members.size > 0) return;
     this.#groups.delete(group);
     group.emptied.abort();
@@ -69,7 +73,11 @@ export class IdleStreams {
       (group) => group.node === node && group.members.size < MAX_GROUP_STREAMS,
     );
     const group = open ?? { node, members: new Map(), emptied: new AbortController() };
-    const member = { group, isAwaited: false, left: Promise.withResolvers<HedgerowError | null>() };
+    const member = {
+      group,
+      isAwaited: false,
+      left: Promise.withResolvers<HedgerowError | number>(),
+    };
     this.#groups.add(group);
     this.#members.set(id, member);
     group.members.set(id, member);
@@ -84,14 +92,15 @@ export class IdleStreams {
       for (const member of members.values()) member.isAwaited = true;
       try {
         const streams = [...members.keys()];
+        const startedAt = clock.now();
         const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
-        for (const id of ready) this.leave(id);
+        for (const id of ready) this.leave(id, clock.now() - startedAt);
       } catch (thrown) {
         // After a refusal, each stream's own read finds out whether it is concerned. Any other error has outlasted the retries.
         const error = HedgerowError.from(thrown);
         const isRefused = !mayRepeat(error, "read");
         if (isRefused && !signal.aborted) this.#fallbackUntil = clock.now() + FALLBACK_MS;
-        for (const id of [...members.keys()]) this.leave(id, isRefused ? null : error);
+        for (const id of [...members.keys()]) this.leave(id, isRefused ? 0 : error);
       }
     }
   }

@@ -122,13 +122,14 @@ export class StreamSide {
 
   async #readAll({ calls, id: stream, signal }: StreamAccess): Promise<void> {
     const idle = IdleStreams.of(calls);
+    let spentMs = 0;
     for (let sequence = 1n; !this.#unread.hasEnded;) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
         if (isKeepAliveDue) await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence }, { signal });
+      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
       if (!response.idle) idle.leave(stream);
       if (this.#unread.hasEnded) return;
       for (const part of response.parts) this.#unread.add(partOf(part));
@@ -136,7 +137,7 @@ export class StreamSide {
       if (response.end) this.#onEnd(response.failure);
       else if (response.wantsReceipt && this.#unread.isFull)
         await calls.call("readStream", { stream, received: sequence }, { signal });
-      if (response.idle) await idle.wait(stream, signal);
+      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
       sequence++;
     }
   }

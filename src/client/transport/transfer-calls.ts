@@ -16,6 +16,8 @@ import { retryPauseMs } from "./retrier.ts";
 export const RECORDS_TIMEOUT_MS = 30_000;
 /** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
 const CLOSE_STREAM_TIMEOUT_MS = 2_000;
+/** Milliseconds that a read has besides the node's wait, even if a slow `AwaitStreams` has used up its time. */
+const MIN_READ_TIMEOUT_MS = 1_000;
 
 /** The default timeout of each call, from the client's, and whether the program has left that at its default. */
 const TIMEOUTS = {
@@ -34,6 +36,9 @@ const TIMEOUTS = {
 type Name = keyof typeof TIMEOUTS;
 type Methods = typeof HedgerowService.method;
 
+/** `spentMs` shortens the call's timeout. */
+type TransferOptions = CallOptions & { readonly spentMs?: number };
+
 /** The calls of spill stores and streams, with their timeouts and retries. */
 export interface TransferCalls {
   readonly clock: Clock;
@@ -44,7 +49,7 @@ export interface TransferCalls {
   call<N extends Name>(
     name: N,
     request: MessageInitShape<Methods[N]["input"]>,
-    options?: CallOptions,
+    options?: TransferOptions,
   ): Promise<MessageShape<Methods[N]["output"]>>;
 }
 
@@ -62,10 +67,17 @@ export function transferCallsOf(options: TransferCallsOptions): TransferCalls {
   const { clock, random } = calls.runtime;
   const recordCalls = calls.with({ retriesOverloaded: false });
 
-  const callBy = async (by: Calls, name: Name, request: object, given?: CallOptions) => {
+  const callBy = async (
+    by: Calls,
+    name: Name,
+    request: object,
+    { spentMs = 0, ...given }: TransferOptions = {},
+  ) => {
     if (shutdown.aborted) return await rejectAfterTurn(clock, shutdown.reason);
     const method = HedgerowService.method[name];
-    const timeoutMs = TIMEOUTS[name](options.timeoutMs, hasDefaultTimeout);
+    const minMs = Math.min(options.timeoutMs, MIN_READ_TIMEOUT_MS);
+    const leftMs = Math.max(minMs, Math.ceil(options.timeoutMs - spentMs));
+    const timeoutMs = TIMEOUTS[name](leftMs, hasDefaultTimeout);
     try {
       return await by.unary(method as never, request as never, { timeoutMs, ...given });
     } catch (error) {

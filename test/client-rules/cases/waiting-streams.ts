@@ -66,6 +66,15 @@ export const WAITING_STREAMS: readonly Case[] = [
     ],
   },
   {
+    name: "a slow AwaitStreams and the read after it share one timeout",
+    steps: [
+      [...sending(IDLE), read(1, NO_MESSAGE), awaits(), { passMs: 5_000 }],
+      { whenever: "ReadStream", respond: "nothing" },
+      { respondTo: "await", respond: { message: { ready: ["s"] } } },
+      [{ fails: "outcome_unknown", afterMs: { min: 5_000, max: 7_500 } }, CLOSE],
+    ],
+  },
+  {
     name: "after full, a batch is offered without its messages, and sent again when the node can take it",
     steps: [
       [...sending(`a:5000 ${IDLE}`), read(1), write(1, "a:5000", FULL)],

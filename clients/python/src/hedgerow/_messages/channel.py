@@ -180,28 +180,30 @@ class Channel(Generic[Item]):
 
     async def read(self) -> None:
         """Fills the inbox until the other side has ended. Raises the stream's failure."""
-        idle = idle_streams_of(self._calls)
+        idle, spent = idle_streams_of(self._calls), 0.0
         try:
             for sequence in itertools.count(1):
-                response = await self._read_response(sequence)
+                response = await self._read_response(sequence, spent)
                 if response.end:
                     return
                 if not response.idle:
                     idle.leave(self._id)
                 if response.wants_receipt and self._is_inbox_full:
                     await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id, received=sequence))
-                if response.idle and (failure := await idle.wait(self._calls, self._id)):
-                    raise _stream_error(failure)
+                waited = await idle.wait(self._calls, self._id) if response.idle else 0
+                if isinstance(waited, HedgerowError):
+                    raise _stream_error(waited)
+                spent = waited
         finally:
             idle.leave(self._id)
 
-    async def _read_response(self, sequence: int) -> pb.ReadStreamResponse:
+    async def _read_response(self, sequence: int, spent: float) -> pb.ReadStreamResponse:
         """Waits while the inbox is full, and then adds the messages of the next response."""
         inbox, interval = self.inbox, _KEEP_ALIVE_INTERVAL if self._is_sender else None
         while not await inbox.changed.until(lambda: not self._is_inbox_full, interval):
             await self._call(Service.read_stream, pb.ReadStreamRequest(stream=self._id))
         request = pb.ReadStreamRequest(stream=self._id, sequence=sequence)
-        response = await self._call(Service.read_stream, request)
+        response = await self._call(Service.read_stream, request, spent)
         for part in response.parts:
             batch = part.messages or pb.ByteBatch()
             try:
@@ -236,9 +238,9 @@ class Channel(Generic[Item]):
                     raise HedgerowError("too_large", "over 16 MiB of replies are unread: read them while you send")
         return not buffer.is_closed
 
-    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
+    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0) -> Response:
         try:
-            return await transfer_call(self._calls, method, request, poll_timeout_of(self._calls), NODE_WAIT)
+            return await transfer_call(self._calls, method, request, poll_timeout_of(self._calls, spent), NODE_WAIT)
         except HedgerowError as error:
             raise _stream_error(error) from None
 

@@ -19,16 +19,19 @@ _MAX_GROUP_STREAMS = 100
 """Maximum streams of one AwaitStreams. Each message to an idle stream makes the others' ids travel again."""
 _FALLBACK_TIME = 10
 """Seconds for which streams read by themselves after AwaitStreams was refused, as it is at an older node."""
+_MIN_READ_TIMEOUT = 1
+"""Seconds that a read has besides the node's wait, even if a slow AwaitStreams has used up its time."""
 
 
-def poll_timeout_of(calls: Calls) -> float:
-    """Seconds for a call that the node may hold."""
-    return min(calls.timeout + NODE_WAIT, MAX_DURATION)
+def poll_timeout_of(calls: Calls, spent: float = 0) -> float:
+    """Seconds for a call that the node may hold, less those that AwaitStreams has spent."""
+    left = max(calls.timeout - spent, min(calls.timeout, _MIN_READ_TIMEOUT))
+    return min(left + NODE_WAIT, MAX_DURATION)
 
 
 @dataclass(eq=False, slots=True)
 class _Member:
-    left: asyncio.Future[HedgerowError | None]
+    left: asyncio.Future[HedgerowError | float]
     is_awaited: bool
     """Whether a call names the stream."""
 
@@ -50,22 +53,22 @@ class IdleStreams:
         self._group_of: dict[str, _Group] = {}
         self._fallback_until = -math.inf
 
-    async def wait(self, calls: Calls, id: str) -> HedgerowError | None:
+    async def wait(self, calls: Calls, id: str) -> HedgerowError | float:
         """Returns when the stream should read again: at once until a shared call names it.
 
-        The result is the call's error if the node has stayed out of reach.
+        The result is the seconds that this call has spent of the read's timeout, or its error if the node is out of reach.
         """
         if now() < self._fallback_until:
-            return None
+            return 0
         member = (self._group_of.get(id) or self._join(calls, id)).members[id]
-        return await member.left if member.is_awaited else None
+        return await member.left if member.is_awaited else 0
 
-    def leave(self, id: str, failure: HedgerowError | None = None) -> None:
+    def leave(self, id: str, outcome: HedgerowError | float = 0) -> None:
         """Called when a stream has got messages, or is over."""
         if (group := self._group_of.pop(id, None)) is None:
             return
         if not (left := group.members.pop(id).left).done():
-            left.set_result(failure)
+            left.set_result(outcome)
         if not group.members and group.polling is not None:
             self._groups.remove(group)
             group.polling.cancel()
@@ -86,9 +89,9 @@ class IdleStreams:
             while group.members:
                 for member in group.members.values():
                     member.is_awaited = True
-                request = pb.AwaitStreamsRequest(streams=list(group.members))
+                request, started_at = pb.AwaitStreamsRequest(streams=list(group.members)), now()
                 for id in (await calls.call(Service.await_streams, request, "read", timeout, NODE_WAIT)).ready:
-                    self.leave(id)
+                    self.leave(id, now() - started_at)
         except HedgerowError as error:
             if is_transient(error):  # it has outlasted the retries
                 failure = error
@@ -96,7 +99,7 @@ class IdleStreams:
                 self._fallback_until = now() + _FALLBACK_TIME
         finally:
             for id in list(group.members):
-                self.leave(id, failure)
+                self.leave(id, failure or 0)
 
 
 _by_client = WeakKeyDictionary[Calls, PerLoop[IdleStreams]]()

@@ -8618,23 +8618,24 @@ class IdleStreams {
   }
   async wait(id, signal) {
     if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil)
-      return;
+      return 0;
     const member = this.#members.get(id) ?? this.#join(id);
     if (!member.isAwaited)
-      return;
+      return 0;
     const unfollow = onAbort(signal, () => this.leave(id));
-    const failure = await member.left.promise.finally(unfollow);
-    if (failure !== null)
-      throw failure;
+    const outcome = await member.left.promise.finally(unfollow);
+    if (typeof outcome !== "number")
+      throw outcome;
+    return outcome;
   }
-  leave(id, failure = null) {
+  leave(id, outcome = 0) {
     const member = this.#members.get(id);
     if (member === undefined)
       return;
     const { group, left } = member;
     this.#members.delete(id);
     group.members.delete(id);
-    left.resolve(failure);
+    left.resolve(outcome);
     if (group.members.size > 0)
       return;
     this.#groups.delete(group);
@@ -8644,7 +8645,11 @@ class IdleStreams {
     const node = id.slice(id.indexOf("@") + 1);
     const open = [...this.#groups].find((group) => group.node === node && group.members.size < MAX_GROUP_STREAMS);
     const group = open ?? { node, members: new Map, emptied: new AbortController };
-    const member = { group, isAwaited: false, left: promiseWithResolvers() };
+    const member = {
+      group,
+      isAwaited: false,
+      left: promiseWithResolvers()
+    };
     this.#groups.add(group);
     this.#members.set(id, member);
     group.members.set(id, member);
@@ -8659,16 +8664,17 @@ class IdleStreams {
         member.isAwaited = true;
       try {
         const streams = [...members.keys()];
+        const startedAt = clock.now();
         const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
         for (const id of ready)
-          this.leave(id);
+          this.leave(id, clock.now() - startedAt);
       } catch (thrown) {
         const error = HedgerowError.from(thrown);
         const isRefused = !mayRepeat(error, "read");
         if (isRefused && !signal.aborted)
           this.#fallbackUntil = clock.now() + FALLBACK_MS;
         for (const id of [...members.keys()])
-          this.leave(id, isRefused ? null : error);
+          this.leave(id, isRefused ? 0 : error);
       }
     }
   }
@@ -9008,6 +9014,7 @@ class StreamSide {
   }
   async #readAll({ calls, id: stream, signal }) {
     const idle = IdleStreams.of(calls);
+    let spentMs = 0;
     for (let sequence = 1n;!this.#unread.hasEnded; ) {
       if (this.#unread.isFull) {
         const isKeepAliveDue = await this.#waitForReader();
@@ -9015,7 +9022,7 @@ class StreamSide {
           await calls.call("readStream", { stream, sequence: 0n }, { signal });
         continue;
       }
-      const response = await calls.call("readStream", { stream, sequence }, { signal });
+      const response = await calls.call("readStream", { stream, sequence }, { signal, spentMs });
       if (!response.idle)
         idle.leave(stream);
       if (this.#unread.hasEnded)
@@ -9027,8 +9034,7 @@ class StreamSide {
         this.#onEnd(response.failure);
       else if (response.wantsReceipt && this.#unread.isFull)
         await calls.call("readStream", { stream, received: sequence }, { signal });
-      if (response.idle)
-        await idle.wait(stream, signal);
+      spentMs = response.idle ? await idle.wait(stream, signal) : 0;
       sequence++;
     }
   }
@@ -10297,6 +10303,7 @@ function fullQueueError() {
 // src/client/transport/transfer-calls.ts
 var RECORDS_TIMEOUT_MS = 30000;
 var CLOSE_STREAM_TIMEOUT_MS = 2000;
+var MIN_READ_TIMEOUT_MS = 1000;
 var TIMEOUTS = {
   spillOpen: (ms) => ms,
   spillFind: (ms) => ms,
@@ -10313,11 +10320,13 @@ function transferCallsOf(options) {
   const { calls, warner, shutdown, hasDefaultTimeout } = options;
   const { clock, random } = calls.runtime;
   const recordCalls = calls.with({ retriesOverloaded: false });
-  const callBy = async (by, name, request, given) => {
+  const callBy = async (by, name, request, { spentMs = 0, ...given } = {}) => {
     if (shutdown.aborted)
       return await rejectAfterTurn(clock, shutdown.reason);
     const method = HedgerowService.method[name];
-    const timeoutMs = TIMEOUTS[name](options.timeoutMs, hasDefaultTimeout);
+    const minMs = Math.min(options.timeoutMs, MIN_READ_TIMEOUT_MS);
+    const leftMs = Math.max(minMs, Math.ceil(options.timeoutMs - spentMs));
+    const timeoutMs = TIMEOUTS[name](leftMs, hasDefaultTimeout);
     try {
       return await by.unary(method, request, { timeoutMs, ...given });
     } catch (error) {

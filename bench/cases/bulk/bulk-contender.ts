@@ -68,10 +68,10 @@ export function besideRelease(name: string, build: BuildDriver, setUp: SetUp): C
 }
 
 /** Each contender of `besideRelease` keeps 0.9 of the release's throughput. */
-export function releaseTargets(contenders: readonly Contender[]): Target[] {
+export function releaseTargets(contenders: readonly Contender[], key?: string): Target[] {
   return contenders
     .filter(({ name }) => contenders.some((other) => other.name === releasedName(name)))
-    .map(({ name }) => atLeastOf(name, 0.9, releasedName(name)));
+    .map(({ name }) => atLeastOf(name, 0.9, releasedName(name), key));
 }
 
 export function bulkContender(

@@ -109,7 +109,7 @@ function throughput(work: "write" | "read", others: readonly Contender[] = []): 
     contenders,
     targets: [
       ...["Go", GO_FORWARDED].map((name) => atLeastOf(name, 1, REDIS, MB_PER_SECOND.key)),
-      ...releaseTargets(contenders),
+      ...releaseTargets(contenders, MB_PER_SECOND.key),
     ],
   };
 }

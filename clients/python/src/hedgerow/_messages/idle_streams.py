@@ -56,7 +56,7 @@ class IdleStreams:
     async def wait(self, calls: Calls, id: str) -> HedgerowError | float:
         """Returns when the stream should read again: at once until a shared call names it.
 
-        The result is the seconds that this call has spent of the read's timeout, or its error if the node is out of reach.
+        The result is the seconds that this call has spent of the read's timeout, or its lasting error.
         """
         if now() < self._fallback_until:
             return 0

@@ -1,17 +1,17 @@
-// The long run: all tests that the gate does not have, in the parts of test/plan.ts. Needs root on Debian 12.
+// The extended suite: all tests that CI does not have, in the parts of test/plan.ts. Needs root on Debian 12.
 import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { LONG_RUN } from "../test/plan.ts";
+import { EXTENDED_PARTS } from "../test/plan.ts";
 import { root } from "./bun.ts";
 import { exitOnInterruption, failureOutput, inLanes, runJob } from "./runner/job.ts";
-import { LongRun } from "./runner/long-run.ts";
+import { ExtendedSuite } from "./runner/extended-suite.ts";
 import { allTestFiles, jobsOf, type Part, type TestJob } from "./runner/part.ts";
 import { installTools } from "./runner/tools.ts";
 
-const PART_NAMES = Object.keys(LONG_RUN);
+const PART_NAMES = Object.keys(EXTENDED_PARTS);
 const USAGE = `bun run accept [PART...] [--again] [--seed N] [--status] [--only TEXT]
 Runs the parts, by default all, and continues where the last run of the same code ended.
   --again      first forget the results of these parts
@@ -53,7 +53,7 @@ async function lockOutOtherRuns(): Promise<void> {
     .unref();
   await once(lock, "listening").catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EADDRINUSE") throw error;
-    refuse("another long run uses this clone: wait for it, or stop it");
+    refuse("another run of the extended suite uses this clone: wait for it, or stop it");
   });
 }
 
@@ -73,7 +73,7 @@ async function replay(names: readonly string[], text: string, seed: number): Pro
   const matches = ({ name, files }: TestJob) =>
     [name, ...files].some((each) => each.includes(text));
   const selected = names
-    .map((name) => LONG_RUN[name] as Part)
+    .map((name) => EXTENDED_PARTS[name] as Part)
     .map((part) => ({ part, jobs: jobsOf(part, seed).filter(matches) }))
     .filter(({ jobs }) => jobs.length > 0);
   if (selected.length === 0)
@@ -114,7 +114,13 @@ const checkCode = async () => {
   if ((await hashOfCode()) !== code)
     refuse("the code has changed during the run: start it again, and edit in another clone");
 };
-const run = new LongRun({ parts: LONG_RUN, testFiles: allTestFiles(), folder, seed, checkCode });
+const run = new ExtendedSuite({
+  parts: EXTENDED_PARTS,
+  testFiles: allTestFiles(),
+  folder,
+  seed,
+  checkCode,
+});
 const begun = names.find((name) => run.hasResults(name));
 if (flags.seed !== undefined && !flags.again && begun !== undefined)
   refuse(`${begun} has results for this code already: add --again to run it with --seed`);

@@ -1,4 +1,4 @@
-// Which tests run where. A new test file is in the gate, unless LONG_RUN_ONLY selects it.
+// Which tests run where. A new test file is in CI, unless EXTENDED_ONLY selects it.
 import { allTestFiles, matchesAny, type Part } from "../scripts/runner/part.ts";
 import type { ToolName } from "../scripts/runner/tools.ts";
 
@@ -54,7 +54,7 @@ const CLUSTER_NEEDS: readonly ToolName[] = [
 const CLIENT_NEEDS: readonly ToolName[] = ["go-programs", ...CLUSTER_NEEDS];
 const POD_NEEDS: readonly ToolName[] = ["kubernetes", "container-tools", "python-client"];
 
-// Files that only the long run has, by subject.
+// Files that only the extended suite has, by subject.
 const OUTSIDE_SUITES = inFolder(
   "interop",
   "proxies",
@@ -114,7 +114,7 @@ const LONG_LOADS = inFolder(
   "steady-load",
   "transfer",
 );
-const FAIL_OVER_TIMES = inFolder(
+const FAILOVER_TIMES = inFolder(
   "process",
   "drill",
   "failover",
@@ -122,7 +122,7 @@ const FAIL_OVER_TIMES = inFolder(
   "rolling-restart",
   "watch-failover",
 );
-/** Slow files whose subjects also have faster tests in the gate. */
+/** Slow files whose subjects also have faster tests in CI. */
 const SLOW_SIBLINGS = [
   ...inFolder("process", "semaphore", "dev-terminal", "released-holds", "releases/shared-requests"),
   ...inFolder("interop", "test-nodes", "refused-connections"),
@@ -143,7 +143,7 @@ const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-be
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
-export const LONG_RUN_ONLY: readonly string[] = [
+export const EXTENDED_ONLY: readonly string[] = [
   OUTSIDE_SUITES,
   KUBERNETES,
   PODS,
@@ -162,7 +162,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   CLIENT_RUNTIMES,
   MEASURED,
   STARVED_NODES,
-  FAIL_OVER_TIMES,
+  FAILOVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
   BULK_TRIALS,
@@ -186,14 +186,14 @@ const TRIALS = inFolder("interop", "{client,attach}-trial", "attach-controls");
 /** Chromium fails its waiting requests when an address of the machine changes, as at each `Network` of the fault tests. */
 const BROWSERS = "test/process/browser/*.test.ts";
 
-/** The parts of the gate that follow the checks and the quick tests. */
-export const GATE = {
+/** The parts of CI that follow the checks and the quick tests. */
+export const CI_PARTS = {
   units: { files: SLOW_UNITS, lanes: 4, needs: QUICK_NEEDS },
   simulations: { files: [...SIMULATIONS, FUZZING], lanes: 3, needs: ["binaries"] },
   trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
   browsers: {
     files: [BROWSERS],
-    except: LONG_RUN_ONLY,
+    except: EXTENDED_ONLY,
     lanes: 3,
     needs: [...CLIENT_NEEDS, "chromium"],
     usesBinary: true,
@@ -211,7 +211,7 @@ export const GATE = {
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
     ],
-    except: [...LONG_RUN_ONLY, ...SIMULATIONS, ...TRIALS, BROWSERS],
+    except: [...EXTENDED_ONLY, ...SIMULATIONS, ...TRIALS, BROWSERS],
     lanes: 4,
     needs: CLIENT_NEEDS,
     usesBinary: true,
@@ -219,7 +219,7 @@ export const GATE = {
 } as const satisfies Record<string, Part>;
 
 /** The parts of `bun run accept`. */
-export const LONG_RUN: Readonly<Record<string, Part>> = {
+export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   simulations: {
     files: [
       ...inFolder(
@@ -414,7 +414,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   },
   "cluster-times": {
     files: [
-      ...FAIL_OVER_TIMES,
+      ...FAILOVER_TIMES,
       ...inFolder(
         "process",
         "{locks,semaphore,no-leader,watch,any-node,step-down,revoked}",

@@ -18,8 +18,8 @@ import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 /** A driver's rounds run one after another. A round mostly waits, for about 50 s. */
 const ROUNDS = LONG ? 4 : 1;
 /**
- * A cluster with leases of 2 s makes no progress with two fifths of a slow core. The long run has another file's cluster
- * beside these, and on a busy machine the gate has less than half a core for this file.
+ * A cluster with leases of 2 s makes no progress with two fifths of a slow core. The extended suite has another file's cluster
+ * beside these, and on a busy machine CI has less than half a core for this file.
  */
 const MAX_CLUSTERS = LONG ? 2 : 1;
 /** Includes the wait for the other drivers' rounds. */

@@ -1,4 +1,4 @@
-// Builds the Go programs of the gate's tests, and installs the Python client: `bun test/interop/prebuild.ts`. The tests
+// Builds the Go programs of CI's tests, and installs the Python client: `bun test/interop/prebuild.ts`. The tests
 // then find their binaries current, and no compiler runs beside them. Without it each test builds what it needs.
 import { join } from "node:path";
 import { $ } from "bun";
@@ -19,7 +19,7 @@ const here = (file: string) => join(import.meta.dir, file);
 // The test binaries of go-client.test.ts and test/client-rules, which then only need linking.
 for (const flags of [["-race"], ["-tags", "rules"]])
   await $`go test -c -vet off ${flags} -o /dev/null`.cwd(GO_CLIENT);
-// The gate may be installing the same environment.
+// CI may be installing the same environment.
 await $`flock ${PYTHON_TOOL[1]} ${PYTHON_TOOL}`;
 
 const drivers = [

@@ -1,4 +1,4 @@
-// Time bounds. Only a timed run judges them: the long run starts it with one file at a time, alone on the machine. Any
+// Time bounds. Only a timed run judges them: the extended suite starts it with one file at a time, alone on the machine. Any
 // other run only waits. A missed bound fails the test, unless the hypervisor withheld the processors for as long. Such
 // a run is inconclusive and repeats itself. No other failure is ever repeated. Imports nothing of src.
 import { beforeEach, describe, test } from "bun:test";

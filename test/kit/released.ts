@@ -54,7 +54,7 @@ export const RELEASES_WITHOUT_STATE_VERSIONS = [...RELEASES_WITHOUT_STATES, RELE
 export const RELEASES_WITH_BATCHES = [RELEASE_91C23CB3, RELEASE_DD91C41B, RELEASE_32E72245];
 export const RELEASES = [...RELEASES_WITHOUT_BATCHES, ...RELEASES_WITH_BATCHES];
 export const RELEASES_WITH_CLIENTS = [RELEASE_57A2479A, ...RELEASES_WITH_BATCHES];
-/** The releases whose nodes run beside today's nodes and clients. The gate has only the last release. */
+/** The releases whose nodes run beside today's nodes and clients. CI has only the last release. */
 export const RELEASES_TO_RUN = LONG ? RELEASES : [LAST_RELEASE];
 export const RELEASES_WITH_BATCHES_TO_RUN = LONG ? RELEASES_WITH_BATCHES : [LAST_RELEASE];
 

@@ -1,4 +1,4 @@
-// The seeds of all random tests. The gate always has the same ones. The long run passes a new TEST_SEED, and prints it.
+// The seeds of all random tests. CI always has the same ones. The extended suite passes a new TEST_SEED, and prints it.
 // Imports nothing of src.
 
 /** The number that all seeds of this run are counted from: TEST_SEED, or 0. */
@@ -6,7 +6,7 @@ export const BASE_SEED = Number(process.env.TEST_SEED ?? 0);
 if (!Number.isSafeInteger(BASE_SEED) || BASE_SEED < 0)
   throw new Error(`TEST_SEED=${process.env.TEST_SEED}: give a whole number that is not negative`);
 
-/** The run's first `count` seeds: 1, 2, 3 and so on in the gate. */
+/** The run's first `count` seeds: 1, 2, 3 and so on in CI. */
 export function seeds(count: number): number[] {
   return Array.from({ length: count }, (_, i) => BASE_SEED + i + 1);
 }

@@ -46,7 +46,7 @@ export interface StoreKind {
    * keeps SQLite's file locked.
    */
   readonly pauseAttempts: number;
-  /** Milliseconds after which such an attempt ends without a take-over. */
+  /** Milliseconds after which such an attempt ends without a takeover. */
   readonly takeOverWaitMs: number;
 }
 
@@ -146,7 +146,7 @@ export const POSTGRES: StoreKind = {
   takeOverWaitMs: 60_000,
 };
 
-/** Runs the tests on each store. The gate has only PostgreSQL, the store of most users. */
+/** Runs the tests on each store. CI has only PostgreSQL, the store of most users. */
 export function describeOnStores(what: string, tests: (store: StoreKind) => void): void {
   for (const store of LONG || TIMED ? [SQLITE, POSTGRES, SPANNER] : [POSTGRES]) {
     store.describe(`${what} on ${store.name}`, () => tests(store));

@@ -1,4 +1,4 @@
-// Seeds that once failed. Every run of the tests repeats them, the gate too. A failed test names the list for its seed.
+// Seeds that once failed. Every run of the tests repeats them, CI too. A failed test names the list for its seed.
 // A change of the code moves a seed's history, so also give the fault that the seed found a test of its own.
 
 /** By simulation. */

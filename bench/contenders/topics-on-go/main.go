@@ -1,5 +1,5 @@
 // The driver of the topics of `bench client` for Go: `PROGRAM JOB`. bench/cases/client/client-drivers.ts has the protocol, and
-// ../topic-work.ts explains the work. It has its own module, since the gate compiles on-go, and older releases lack topics.
+// ../topic-work.ts explains the work. It has its own module, since CI compiles on-go, and older releases lack topics.
 package main
 
 import (

@@ -1,6 +1,6 @@
 import { LONG } from "../../kit/long.ts";
 
-/** A cluster takes a third of a core, and more when it starts. The gate's other files need the rest. */
+/** A cluster takes a third of a core, and more when it starts. CI's other files need the rest. */
 const MAX_CLUSTERS = LONG ? 4 : 2;
 
 let clusters = 0;

@@ -53,7 +53,7 @@ const POOLED: Route = {
   },
 };
 
-/** Runs the tests with direct connections. The long run also has PgBouncer in transaction mode. */
+/** Runs the tests with direct connections. The extended suite also has PgBouncer in transaction mode. */
 export function describeOnRoutes(what: string, tests: (route: Route) => void): void {
   describeWithPostgres(`PostgreSQL, ${what}`, () => {
     describe(DIRECT.name, () => tests(DIRECT));

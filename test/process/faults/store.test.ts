@@ -27,7 +27,7 @@ const BAD: Quality = { delayMs: 10, lost: 0.01, broken: 0.002 };
 const WRITES_ON_A_BAD_WAY = LONG ? 300 : 50;
 /** Leaders may change again and again. */
 const BAD_WAY_MS = 300_000;
-/** Lengths of the outages of the long run, in leases. */
+/** Lengths of the outages of the extended suite, in leases. */
 const OUTAGES = [0.5, 1, 3];
 const DATABASE = { project: "hedgerow", instance: "faults", database: "cluster" };
 

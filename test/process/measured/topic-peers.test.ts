@@ -1,4 +1,4 @@
-// The gate compiles neither driver of the benchmark of topics, and has no NATS.
+// CI compiles neither driver of the benchmark of topics, and has no NATS.
 import { expect, test } from "bun:test";
 import { benchmark } from "../../../bench/cases/client/client.ts";
 import { type Case, runCase } from "../../../bench/harness/harness.ts";

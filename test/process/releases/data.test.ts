@@ -36,7 +36,7 @@ const contentOf = async (pod: Pod) => ({
 });
 
 for (const { release, kind } of UPGRADES) {
-  // The gate has each update. Of the roll-backs it has the one to the last release on PostgreSQL.
+  // CI has each update. Of the rollbacks it has the one to the last release on PostgreSQL.
   const hasRollBack = LONG || (release === LAST_RELEASE && kind === POSTGRES);
   const directions = DIRECTIONS.slice(0, hasRollBack ? 2 : 1);
 

@@ -17,7 +17,7 @@ import { leaderOf, type Pod, podStarter, type Version, versionsOf } from "./pod.
 const TIMEOUT_MS = 240_000;
 const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
 
-/** The gate has each release of format 1 once. The long run has all pairs. */
+/** CI has each release of format 1 once. The extended suite has all pairs. */
 const PAIRS: readonly (readonly [StoreKind, Release])[] = [
   [SQLITE, RELEASE_3CA1CB9],
   [POSTGRES, RELEASE_104A0BD9],

@@ -7,7 +7,7 @@ import { type CodeBlock, PAGES } from "./manual.ts";
 /** The first test may install Python's packages, or analyze Go's standard library. */
 const TIMEOUT_MS = 600_000;
 
-/** Whether a block needs packages that only the long run installs. Its test there checks it. */
+/** Whether a block needs packages that only the extended suite installs. Its test there checks it. */
 const needsPackages = ({ page, name }: CodeBlock): boolean =>
   page === "docs/guide/frameworks.md" || // frameworks/checkers.test.ts
   (page === "docs/reference/protocol.md" && name === "grpc"); // test/interop/go.test.ts

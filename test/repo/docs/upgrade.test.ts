@@ -21,7 +21,7 @@ const TIMEOUT_MS = 480_000;
 const IN_POD = "kubectl -n my-namespace exec deployment/hedgerow -- /hedgerow";
 const TOKEN = "--token-file /etc/hedgerow/clients/tokens";
 
-/** The releases with a Deployment on PostgreSQL. Of the older ones the long run has the last with log format 1. */
+/** The releases with a Deployment on PostgreSQL. Of the older ones the extended suite has the last with log format 1. */
 const DEPLOYED = LONG ? [RELEASE_104A0BD9, LAST_RELEASE] : [LAST_RELEASE];
 
 async function updateAndRollBack(namespace: Namespace, release: Release): Promise<void> {

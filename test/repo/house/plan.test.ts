@@ -1,13 +1,13 @@
 // No test is left out: test/plan.ts gives each file, and each of its forms, a place.
 import { expect, test } from "bun:test";
 import { allTestFiles, filesOf, matchesAny, type Part } from "../../../scripts/runner/part.ts";
-import { GATE, LONG_RUN, LONG_RUN_ONLY, quickFiles } from "../../plan.ts";
+import { CI_PARTS, EXTENDED_ONLY, EXTENDED_PARTS, quickFiles } from "../../plan.ts";
 import { importsOf, type Source, sourceAt } from "./sources.ts";
 
 const all = allTestFiles();
 const filesOfParts = (parts: readonly Part[]) => parts.flatMap((part) => filesOf(part, all));
-const gate = [...quickFiles(), ...filesOfParts(Object.values(GATE))];
-const longRun = Object.values(LONG_RUN);
+const ciFiles = [...quickFiles(), ...filesOfParts(Object.values(CI_PARTS))];
+const extendedParts = Object.values(EXTENDED_PARTS);
 
 /** The files that match `uses`, and that none of the parts runs. */
 async function missingFrom(
@@ -23,11 +23,13 @@ async function missingFrom(
   return users.filter((file) => !planned.has(file));
 }
 
-test("the gate runs each test file once, except those that only the long run has", async () => {
-  expect(gate.toSorted(), "give each file a place in test/plan.ts").toEqual(
-    all.filter((file) => !matchesAny(LONG_RUN_ONLY, file)),
+test("CI runs each test file once, except those that only the extended suite has", async () => {
+  expect(ciFiles.toSorted(), "give each file a place in test/plan.ts").toEqual(
+    all.filter((file) => !matchesAny(EXTENDED_ONLY, file)),
   );
-  expect(await missingFrom(longRun, ({ path }) => matchesAny(LONG_RUN_ONLY, path))).toEqual([]);
+  expect(await missingFrom(extendedParts, ({ path }) => matchesAny(EXTENDED_ONLY, path))).toEqual(
+    [],
+  );
 });
 
 test("a file with a long form is in a part that runs it", async () => {
@@ -35,14 +37,14 @@ test("a file with a long form is in a part that runs it", async () => {
     importsOf(source).some((path) => path.endsWith("/kit/long.ts"));
   expect(
     await missingFrom(
-      longRun.filter(({ isLong }) => isLong),
+      extendedParts.filter(({ isLong }) => isLong),
       hasLongForm,
     ),
   ).toEqual([]);
 });
 
 test("a file that imports a time bound is in a timed part, which has one lane", async () => {
-  const timed = longRun.filter(({ isTimed }) => isTimed);
+  const timed = extendedParts.filter(({ isTimed }) => isTimed);
   const bound =
     /^import \{[^}]*\b(TIMED|describeTimed|expectWithin|unlessStalled|within|withTimeBounds)\b/m;
   expect(await missingFrom(timed, ({ text }) => bound.test(text))).toEqual([]);
@@ -50,7 +52,9 @@ test("a file that imports a time bound is in a timed part, which has one lane", 
 });
 
 test("no browser runs beside a test that changes the machine's addresses", async () => {
-  for (const part of [...Object.values(GATE), ...longRun].filter(({ lanes }) => lanes > 1)) {
+  for (const part of [...Object.values(CI_PARTS), ...extendedParts].filter(
+    ({ lanes }) => lanes > 1,
+  )) {
     const sources = await Promise.all(filesOf(part, all).map(sourceAt));
     const users = (module: RegExp) =>
       sources.filter((source) => importsOf(source).some((path) => module.test(path)));
@@ -59,7 +63,7 @@ test("no browser runs beside a test that changes the machine's addresses", async
   }
 });
 
-test("the page on testing names a test and a control of the gate for each promise", async () => {
+test("the page on testing names a test and a control of CI for each promise", async () => {
   const promises = (await sourceAt("docs/reference/guarantees.md")).text.matchAll(
     /^(?:\| )?\**(\d+)[. ]/gm,
   );
@@ -69,5 +73,5 @@ test("the page on testing names a test and a control of the gate for each promis
     new Set(Array.from(matches, ([, number]) => number));
   expect(numbers(rows)).toEqual(numbers(promises));
   const files = rows.flatMap(([, , ...paths]) => paths.map((path) => `test/${path}`));
-  expect(files.filter((file) => !gate.includes(file))).toEqual([]);
+  expect(files.filter((file) => !ciFiles.includes(file))).toEqual([]);
 });

@@ -12,7 +12,7 @@ const FILES = {
   ".gitignore": ".tmp/\n",
   "README.md": "first",
   "test/plan.ts":
-    'export const LONG_RUN = { only: { files: ["test/a.test.ts"], lanes: 1, needs: [] } };',
+    'export const EXTENDED_PARTS = { only: { files: ["test/a.test.ts"], lanes: 1, needs: [] } };',
   "test/a.test.ts": `import { test } from "bun:test";
     test("waits", async () => {
       await Bun.write(".tmp/begun", "");
@@ -20,7 +20,7 @@ const FILES = {
     });`,
 };
 
-/** Starts a long run, and returns while its test waits. */
+/** Starts the extended suite, and returns while its test waits. */
 async function waitingRun() {
   const folder = await temporaryFolder();
   await cp(join(root, "scripts"), join(folder, "scripts"), { recursive: true });
@@ -45,7 +45,10 @@ async function waitingRun() {
 
 test("a second run in the same clone is refused, and the first one passes", async () => {
   const { accept, finish } = await waitingRun();
-  expect(await accept()).toEqual([2, expect.stringContaining("another long run uses this clone")]);
+  expect(await accept()).toEqual([
+    2,
+    expect.stringContaining("another run of the extended suite uses this clone"),
+  ]);
   expect(await finish()).toEqual([0, ""]);
 });
 

@@ -1,4 +1,4 @@
-// The long run, with parts that have small test files of their own.
+// The extended suite, with parts that have small test files of their own.
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -10,7 +10,7 @@ import { until } from "../../../kit/wait.ts";
 const PASSES = 'test("passes", () => {});';
 
 /** Writes a test file for each source, and a program that runs them one after another as the part `only`. */
-async function longRunOf(...sources: string[]) {
+async function suiteOf(...sources: string[]) {
   const folder = await temporaryFolder();
   const startsFile = join(folder, "starts");
   const testFiles: string[] = [];
@@ -27,8 +27,8 @@ async function longRunOf(...sources: string[]) {
   await Bun.write(
     join(folder, "run.ts"),
     `import { exitOnInterruption } from "${root}/scripts/runner/job.ts";
-    import { LongRun } from "${root}/scripts/runner/long-run.ts";
-    const run = new LongRun({ ...${JSON.stringify({ parts, testFiles, folder })}, seed: Number(process.argv[2]) });
+    import { ExtendedSuite } from "${root}/scripts/runner/extended-suite.ts";
+    const run = new ExtendedSuite({ ...${JSON.stringify({ parts, testFiles, folder })}, seed: Number(process.argv[2]) });
     exitOnInterruption(() => console.log(run.summary()));
     await run.continuePart("only");
     console.log(run.summary());
@@ -51,7 +51,7 @@ async function longRunOf(...sources: string[]) {
 test("all tests pass: the last lines name the part, count tests, and list inconclusive runs", async () => {
   const inconclusive = `import { reportInconclusive } from "${root}/test/kit/real-time.ts";
     test("is repeated", () => reportInconclusive("a stall"));`;
-  const { exitCode, output } = await (await longRunOf(PASSES, inconclusive)).finish();
+  const { exitCode, output } = await (await suiteOf(PASSES, inconclusive)).finish();
   expect(output).toMatch(
     /\ninconclusive in \S+\.test\.ts: a stall\npassed: only \(.* min\)\nfailed: none\nstill to run: none\n2 tests passed, 0 failed, 1 runs were inconclusive\n$/,
   );
@@ -65,7 +65,7 @@ test.each([
   ["an exit before the summary", `${PASSES} test("exits", () => process.exit(0));`],
   ["a crash", `${PASSES} test("dies", () => process.kill(process.pid, "SIGKILL"));`],
 ])("a file with %s fails its part, and the next file still runs", async (_, source) => {
-  const run = await longRunOf(source, PASSES);
+  const run = await suiteOf(source, PASSES);
   const { exitCode, output } = await run.finish(7);
   expect(output).toMatch(
     /replay: bun run accept only --seed 7 .*\npassed: none\nfailed: only .*\nstill to run: none\n.* 1 failed/,
@@ -83,19 +83,19 @@ test("a process that a test leaves behind ends with its job", async () => {
     const pid = await Bun.file(folder + "/pid").text();
     while (require("node:fs").existsSync(\`/proc/\${pid}/cwd\`)) await Bun.sleep(10);
   });`;
-  expect((await (await longRunOf(leaves, waits)).finish()).exitCode).toBe(0);
+  expect((await (await suiteOf(leaves, waits)).finish()).exitCode).toBe(0);
 });
 
 test.each([
   ['throw new Error("at import");', "error: at import"],
   ['process.kill(process.pid, "SIGKILL");', "error: ended by SIGKILL"],
 ])("the last lines give the cause of a failure outside a test: %s", async (source, cause) => {
-  const { output } = await (await longRunOf(source)).finish();
+  const { output } = await (await suiteOf(source)).finish();
   expect(output).toContain(`0.test.ts: ${cause}\n  output: `);
 });
 
 test("a file that has failed does not run again, although it would pass", async () => {
-  const run = await longRunOf(
+  const run = await suiteOf(
     'test("fails once", () => { if (process.env.TEST_SEED === "1") throw new Error(); });',
   );
   await run.finish(1);
@@ -110,7 +110,7 @@ test.each(["SIGINT", "SIGKILL"] as const)(
     await Bun.write(folder + "/pid", String(Bun.spawn(["sleep", "600"]).pid));
     await Bun.sleep(600_000);
   });`;
-    const run = await longRunOf(PASSES, hangs, PASSES);
+    const run = await suiteOf(PASSES, hangs, PASSES);
     const first = run.start(1);
     const pidFile = join(run.folder, "pid");
     const pid = await until(() => existsSync(pidFile) && readFileSync(pidFile, "utf8"));

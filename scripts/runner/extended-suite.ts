@@ -1,4 +1,4 @@
-// Runs parts of the long run, and remembers each job's result for the present code.
+// Runs parts of the extended suite, and remembers each job's result for the present code.
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -24,7 +24,7 @@ interface PartProgress {
   results: SeededResult[];
 }
 
-export interface LongRunOptions {
+export interface ExtendedSuiteOptions {
   readonly parts: Readonly<Record<string, Part>>;
   /** The files that the parts select from. */
   readonly testFiles: readonly string[];
@@ -36,13 +36,13 @@ export interface LongRunOptions {
   readonly checkCode?: () => Promise<void>;
 }
 
-export class LongRun {
+export class ExtendedSuite {
   readonly #progress: Record<string, PartProgress>;
   readonly #progressFile: string;
   /** Not saved, so the next run tries them again. */
   readonly #failedInstallations: Result[] = [];
 
-  constructor(private readonly options: LongRunOptions) {
+  constructor(private readonly options: ExtendedSuiteOptions) {
     mkdirSync(options.folder, { recursive: true });
     this.#progressFile = join(options.folder, "progress.json");
     this.#progress = existsSync(this.#progressFile)

@@ -1,8 +1,8 @@
-// The gate, which .ci/run starts: `bun scripts/gate.ts [PART...]`. It always runs the same tests, with fixed seeds, and
+// CI, which .ci/run starts: `bun scripts/ci.ts [PART...]`. It always runs the same tests, with fixed seeds, and
 // judges no speed. First come the parts that need the processor, then the tests that mostly wait.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { GATE, QUICK_NEEDS } from "../test/plan.ts";
+import { CI_PARTS, QUICK_NEEDS } from "../test/plan.ts";
 import { root } from "./bun.ts";
 import {
   exitOnInterruption,
@@ -18,7 +18,7 @@ import {
 import { testVariablesOf, jobsOf, type Part } from "./runner/part.ts";
 import { installTools, toolEnvironment, type ToolName } from "./runner/tools.ts";
 
-interface GatePart {
+interface CiPart {
   readonly needs: readonly ToolName[];
   readonly lanes: number;
   readonly jobs: readonly Job[];
@@ -41,12 +41,12 @@ const QUICK_JOB: Job = {
   hasTests: true,
 };
 
-const fromPlan = (part: Part): GatePart => ({ ...part, jobs: jobsOf(part, FIXED_SEED) });
+const fromPlan = (part: Part): CiPart => ({ ...part, jobs: jobsOf(part, FIXED_SEED) });
 
-const PARTS: Readonly<Record<string, GatePart>> = {
+const PARTS: Readonly<Record<string, CiPart>> = {
   checks: { needs: ["python-client"], lanes: 2, jobs: CHECKS.map(checkJob) },
   quick: { needs: QUICK_NEEDS, lanes: 1, jobs: [QUICK_JOB] },
-  ...Object.fromEntries(Object.entries(GATE).map(([name, part]) => [name, fromPlan(part)])),
+  ...Object.fromEntries(Object.entries(CI_PARTS).map(([name, part]) => [name, fromPlan(part)])),
 };
 
 const wanted = process.argv.slice(2);

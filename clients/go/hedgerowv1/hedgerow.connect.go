@@ -496,7 +496,7 @@ type HedgerowServiceClient interface {
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
-	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//
 	// - `not_found`: there is no such prefix.
 	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -504,7 +504,7 @@ type HedgerowServiceClient interface {
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//
-	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+	// - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	//
@@ -513,7 +513,7 @@ type HedgerowServiceClient interface {
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+	// An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -2053,7 +2053,7 @@ type HedgerowServiceHandler interface {
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
-	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//
 	// - `not_found`: there is no such prefix.
 	// - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -2061,7 +2061,7 @@ type HedgerowServiceHandler interface {
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
 	//
-	// - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+	// - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	//
@@ -2070,7 +2070,7 @@ type HedgerowServiceHandler interface {
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+	// An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)

@@ -29,11 +29,11 @@ type AlarmPhase int32
 
 const (
 	AlarmPhase_ALARM_PHASE_UNSPECIFIED AlarmPhase = 0
-	// The alarm will ring, and is not late.
+	// The alarm will fire, and is not late.
 	AlarmPhase_ALARM_PHASE_PENDING AlarmPhase = 1
 	// The alarm has been due for over 10 seconds, and its handler does not run.
 	AlarmPhase_ALARM_PHASE_LATE AlarmPhase = 2
-	// The alarm rings no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
+	// The alarm fires no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
 	AlarmPhase_ALARM_PHASE_FAILED AlarmPhase = 3
 )
 
@@ -219,9 +219,9 @@ type StatusResponse struct {
 	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
 	// All members that the node knows, including itself, sorted by address.
 	Members []*MemberStatus `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
-	// Absent on nodes of 0.1.0 (3ca1cb9).
+	// Absent on nodes of the early 0.1.0.
 	Settings *NodeSettings `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Absent without `ask_members`, and on nodes of 0.1.0 (3ca1cb9).
+	// Absent without `ask_members`, and on nodes of the early 0.1.0.
 	Cluster *ClusterReport `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Format in which the node writes the log: 2 has deletes, expiry and transactions, and 1 does not. 0 without a log,
 	// and on nodes that have only format 1.
@@ -588,7 +588,13 @@ type HandlerFailure struct {
 	// Time since the failure.
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	// Number of failed handlers of this kind at this node, since the node's start.
-	Count         uint64 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	Count uint64 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	// The key, if the kind is `key`. Absent from a node before 0.8.0, like the next two fields.
+	Key *string `protobuf:"bytes,6,opt,name=key,proto3,oneof" json:"key,omitempty"`
+	// Whether the handler has run a step of the key's state, for a message or an alarm.
+	IsStep *bool `protobuf:"varint,7,opt,name=is_step,json=isStep,proto3,oneof" json:"is_step,omitempty"`
+	// Name of the alarm. Empty: the alarm without a name. Absent: the handler had a message.
+	Alarm         *string `protobuf:"bytes,8,opt,name=alarm,proto3,oneof" json:"alarm,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -656,6 +662,27 @@ func (x *HandlerFailure) GetCount() uint64 {
 		return x.Count
 	}
 	return 0
+}
+
+func (x *HandlerFailure) GetKey() string {
+	if x != nil && x.Key != nil {
+		return *x.Key
+	}
+	return ""
+}
+
+func (x *HandlerFailure) GetIsStep() bool {
+	if x != nil && x.IsStep != nil {
+		return *x.IsStep
+	}
+	return false
+}
+
+func (x *HandlerFailure) GetAlarm() string {
+	if x != nil && x.Alarm != nil {
+		return *x.Alarm
+	}
+	return ""
 }
 
 // An attached process. Its roles are `leadership`, `keys` and `broadcasts`.
@@ -775,7 +802,7 @@ type NodeReport struct {
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// Absent if the member did not respond.
 	Condition *NodeCondition `protobuf:"bytes,2,opt,name=condition,proto3" json:"condition,omitempty"`
-	// Error code if the member did not respond. `not_supported` means that the member runs 0.1.0 (3ca1cb9).
+	// Error code if the member did not respond. `not_supported` means that the member runs the early 0.1.0.
 	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// If the member did not respond: addresses of the other members that can reach it.
 	ReachedBy []string `protobuf:"bytes,4,rep,name=reached_by,json=reachedBy,proto3" json:"reached_by,omitempty"`
@@ -1213,7 +1240,7 @@ type MemberStatus struct {
 	Incarnation uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The member's name. Equals the address unless the member was started with a name.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// Release that the member runs, such as `0.1.0`. Empty for members of 0.1.0 (3ca1cb9).
+	// Release that the member runs, such as `0.1.0`. Empty for members of the early 0.1.0.
 	Release string `protobuf:"bytes,5,opt,name=release,proto3" json:"release,omitempty"`
 	// Whether the member runs with `--passive`. It never leads, owns no keys, and gets no broadcasts.
 	Passive       bool `protobuf:"varint,6,opt,name=passive,proto3" json:"passive,omitempty"`
@@ -2335,7 +2362,7 @@ type GetResponse struct {
 	Entries []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Token for the next page. Empty after the last page. Absent if the request has no `page_token`.
 	//
-	// Nodes of 0.1.0 (3ca1cb9) ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
+	// Nodes of the early 0.1.0 ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
 	NextPageToken *string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3,oneof" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7851,7 +7878,7 @@ func (x *AlarmCountsResponse) GetPartial() bool {
 type PrefixAlarms struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// Number of alarms that will ring, including the late ones.
+	// Number of alarms that will fire, including the late ones.
 	Pending uint32 `protobuf:"varint,2,opt,name=pending,proto3" json:"pending,omitempty"`
 	// Number of alarms that have been due for over 10 seconds, and whose handlers do not run.
 	Late uint32 `protobuf:"varint,3,opt,name=late,proto3" json:"late,omitempty"`
@@ -11527,7 +11554,8 @@ type NamedAlarmHandler struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Attempts in all, including the first. Absent: no limit.
+	// Maximum attempts, including the first. Absent: no limit. An attempt whose process ends without a result is retried
+	// even beyond this limit, and three such attempts in a row fail the alarm.
 	Attempts *uint32 `protobuf:"varint,2,opt,name=attempts,proto3,oneof" json:"attempts,omitempty"`
 	// Milliseconds after the first failed attempt. The pause doubles. Absent: 1,000, or the longest pause if that is less.
 	FirstPauseMs *uint32 `protobuf:"varint,3,opt,name=first_pause_ms,json=firstPauseMs,proto3,oneof" json:"first_pause_ms,omitempty"`
@@ -12557,9 +12585,9 @@ type StepInput struct {
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// The key's stored value, which should be a JSON object. Absent: the key has no state.
 	State *string `protobuf:"bytes,2,opt,name=state,proto3,oneof" json:"state,omitempty"`
-	// Whether one of the key's alarms rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+	// Whether one of the key's alarms fires. Delivery.attempt then counts the alarm's attempts, and there is no message.
 	IsAlarm bool `protobuf:"varint,3,opt,name=is_alarm,json=isAlarm,proto3" json:"is_alarm,omitempty"`
-	// Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it rings.
+	// Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it fires.
 	AlarmTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=alarm_time,json=alarmTime,proto3" json:"alarm_time,omitempty"`
 	// Start of the step by the node's clock, in milliseconds since the epoch. An older node omits it: use your own clock.
 	TimeMs *float64 `protobuf:"fixed64,5,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
@@ -12652,7 +12680,7 @@ func (x *StepInput) GetNamedAlarms() *NamedAlarmTimes {
 
 type NamedAlarmTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The key's named alarms that have a next attempt, except the one that rings.
+	// The key's named alarms that have a next attempt, except the one that fires.
 	Times         []*NamedAlarmTime `protobuf:"bytes,1,rep,name=times,proto3" json:"times,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -12756,7 +12784,7 @@ type StepChange struct {
 	State *string `protobuf:"bytes,1,opt,name=state,proto3,oneof" json:"state,omitempty"`
 	// Sets the alarm to this many milliseconds from now, in place of a pending one.
 	AlarmInMs *float64 `protobuf:"fixed64,2,opt,name=alarm_in_ms,json=alarmInMs,proto3,oneof" json:"alarm_in_ms,omitempty"`
-	// Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
+	// Removes the alarm. An alarm that fires is removed anyway, unless the step sets a new one.
 	CancelAlarm bool `protobuf:"varint,3,opt,name=cancel_alarm,json=cancelAlarm,proto3" json:"cancel_alarm,omitempty"`
 	// Deletes the state and all alarms. Excludes the other fields.
 	Delete bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
@@ -13653,13 +13681,20 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tprocesses\x18\x02 \x03(\v2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12R\n" +
 	"\x14last_handler_failure\x18\x04 \x01(\v2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01B\x17\n" +
-	"\x15_last_handler_failure\"\x97\x01\n" +
+	"\x15_last_handler_failure\"\x85\x02\n" +
 	"\x0eHandlerFailure\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aprocess\x18\x02 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12+\n" +
 	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x14\n" +
-	"\x05count\x18\x05 \x01(\x04R\x05count\"U\n" +
+	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x15\n" +
+	"\x03key\x18\x06 \x01(\tH\x00R\x03key\x88\x01\x01\x12\x1c\n" +
+	"\ais_step\x18\a \x01(\bH\x01R\x06isStep\x88\x01\x01\x12\x19\n" +
+	"\x05alarm\x18\b \x01(\tH\x02R\x05alarm\x88\x01\x01B\x06\n" +
+	"\x04_keyB\n" +
+	"\n" +
+	"\b_is_stepB\b\n" +
+	"\x06_alarm\"U\n" +
 	"\rProcessStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n" +
@@ -15296,6 +15331,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[0].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[1].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[4].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[5].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[16].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[23].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[24].OneofWrappers = []any{}

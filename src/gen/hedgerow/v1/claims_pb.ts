@@ -173,7 +173,7 @@ export enum AcquirePermitResponse_Outcome {
   HELD = 4,
 
   /**
-   * A waiter must retry after a pause. Leaders of 0.1.0 (3ca1cb9) send this outcome if the semaphore has another
+   * A waiter must retry after a pause. Leaders of the early 0.1.0 send this outcome if the semaphore has another
    * limit. Later leaders send it to a waiter whose owner has a revoked permit that still counts.
    *
    * @generated from enum value: OUTCOME_OTHER_LIMIT = 5;

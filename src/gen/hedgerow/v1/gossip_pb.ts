@@ -69,7 +69,7 @@ export type Member = Message<"hedgerow.v1.Member"> & {
   accusers: string[];
 
   /**
-   * Release that the member runs. Empty if a node of 0.1.0 (3ca1cb9) wrote or forwarded the record.
+   * Release that the member runs. Empty if a node of the early 0.1.0 wrote or forwarded the record.
    *
    * @generated from field: string release = 8;
    */

@@ -482,7 +482,7 @@ class HedgerowService(Protocol):
 
     async def remove_state_prefix(self, request: RemoveStatePrefixRequest, ctx: RequestContext[RemoveStatePrefixRequest, RemoveStatePrefixResponse], /) -> RemoveStatePrefixResponse:
         """
-        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -494,7 +494,7 @@ class HedgerowService(Protocol):
         """
         Returns the leader's counts of alarms for each state prefix.
 
-        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -511,7 +511,7 @@ class HedgerowService(Protocol):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2787,7 +2787,7 @@ class HedgerowServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> RemoveStatePrefixResponse:
         """
-        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -2816,7 +2816,7 @@ class HedgerowServiceClient(ConnectClient):
         """
         Returns the leader's counts of alarms for each state prefix.
 
-        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         return await self.execute_unary(
             request=request,
@@ -2867,7 +2867,7 @@ class HedgerowServiceClient(ConnectClient):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
         """
         return await self.execute_unary(
             request=request,
@@ -4060,7 +4060,7 @@ class HedgerowServiceSync(Protocol):
 
     def remove_state_prefix(self, request: RemoveStatePrefixRequest, ctx: RequestContext[RemoveStatePrefixRequest, RemoveStatePrefixResponse], /) -> RemoveStatePrefixResponse:
         """
-        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -4072,7 +4072,7 @@ class HedgerowServiceSync(Protocol):
         """
         Returns the leader's counts of alarms for each state prefix.
 
-        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4089,7 +4089,7 @@ class HedgerowServiceSync(Protocol):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -6363,7 +6363,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> RemoveStatePrefixResponse:
         """
-        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+        Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 
         - `not_found`: there is no such prefix.
         - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -6392,7 +6392,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         """
         Returns the leader's counts of alarms for each state prefix.
 
-        - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         return self.execute_unary(
             request=request,
@@ -6443,7 +6443,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
         """
         return self.execute_unary(
             request=request,

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// Timeout of a call. It covers a leader's fail-over at the default lease, and a caller still gets its error soon.
+	// Timeout of a call. It covers a leader's failover at the default lease, and a caller still gets its error soon.
 	defaultTimeout = 10 * time.Second
 	// Maximum concurrent reads of keys, and as many writes. Each may take a connection, and further calls queue.
 	maxKeyCalls = 256

@@ -11,7 +11,7 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Default lease of a lock. Its holder outlasts the fail-over of a leader, and a crashed holder is replaced soon.
+// Default lease of a lock. Its holder outlasts the failover of a leader, and a crashed holder is replaced soon.
 const defaultLease = 10 * time.Second
 
 // LockOption configures a lock.

@@ -48,7 +48,7 @@ export interface RetryRules {
   /** Milliseconds after which a repeatable attempt is replaced by the next one. Default 3,000. */
   readonly attemptTimeoutMs?: number;
   /**
-   * Maximum pause between attempts, in milliseconds. Default 500, so calls continue soon after a fail-over. A change
+   * Maximum pause between attempts, in milliseconds. Default 500, so calls continue soon after a failover. A change
    * of leader ends a pause at once.
    */
   readonly longestPauseMs?: number;

@@ -91,7 +91,7 @@ export class LeaderDirectory {
 
   /**
    * Called when this node has gained the lease. Calls the listeners even if the hint is known: another node may have
-   * read the row and passed the hint on before this node's take-over was confirmed.
+   * read the row and passed the hint on before this node's takeover was confirmed.
    */
   learnOwnTerm(hint: LeaderHint): void {
     if (hint.token === this.#known?.token && hint.address === this.#known.address) this.#notify();

@@ -26,7 +26,7 @@ import { YieldRequestLog } from "./yield-request-log.ts";
 import { countedAskers, mustYield, readYieldRequests } from "./yield-requests.ts";
 
 const ANNOUNCE_TIMEOUT_MS = 500;
-/** Maximum token of a hint that a take-over exceeds. A faulty peer must not use up the row's valid tokens. */
+/** Maximum token of a hint that a takeover exceeds. A faulty peer must not use up the row's valid tokens. */
 const MAX_ADOPTED_TOKEN = LAST_MICROS / 2;
 /** Minimum milliseconds between two reads of the lock row for callers that cannot reach the leader. */
 const RECHECK_INTERVAL_MS = 200;
@@ -237,7 +237,7 @@ export class Election {
   /** Learns the leader from a read of the lock's row. */
   learnRow({ writer, token, ageMs, isGoTerm = false }: LockRow): void {
     const { directory, self, leaseMs, assumedLeaseMs = leaseMs } = this.options;
-    const isRunning = (ageMs ?? 0) < leaseTiming(assumedLeaseMs).takeOverAgeMs;
+    const isRunning = (ageMs ?? 0) < leaseTiming(assumedLeaseMs).takeoverAgeMs;
     if (!isGoTerm) directory.learnHedgerowTerm(token);
     directory.learnGoTerm(isGoTerm && isRunning ? { writer, token } : null);
     // A row that names this node proves nothing: this node leads only if its own commit was confirmed.

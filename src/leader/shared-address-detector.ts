@@ -31,14 +31,14 @@ export class SharedAddressDetector {
 
   /** Whether another running process leads with this node's address. */
   get isShared(): boolean {
-    // A contender reads the row once in `takeOverAgeMs`.
-    const renewals = this.#renewalsIfReadWithin(2 * this.timing.takeOverAgeMs);
+    // A contender reads the row once in `takeoverAgeMs`.
+    const renewals = this.#renewalsIfReadWithin(2 * this.timing.takeoverAgeMs);
     return renewals !== null && renewals >= PROVING_RENEWALS;
   }
 
   /** Whether further reads of the row must tell a running process from a dead predecessor. */
   get isUndecided(): boolean {
-    const renewals = this.#renewalsIfReadWithin(this.timing.takeOverAgeMs);
+    const renewals = this.#renewalsIfReadWithin(this.timing.takeoverAgeMs);
     return renewals !== null && renewals < PROVING_RENEWALS;
   }
 

@@ -29,7 +29,7 @@ export class YieldRequestLog {
     this.#firstReadAt = new Map();
     for (const [asker, holder] of new Map(requests.map(({ asker, holder }) => [asker, holder]))) {
       const since = known.has(asker) ? (known.get(asker) ?? null) : now;
-      const isDue = since !== null && now - since > this.timing.takeOverAgeMs;
+      const isDue = since !== null && now - since > this.timing.takeoverAgeMs;
       this.#firstReadAt.set(asker, isDue ? null : since);
       if (!isDue) continue;
       if (asker === holder)

@@ -56,12 +56,12 @@ export function holdYieldRequest(
 export async function readYieldRequests(
   store: Pick<LockStore, "list">,
   { lockName, holder }: AskedHolder,
-  { takeOverAgeMs }: LeaseTiming,
+  { takeoverAgeMs }: LeaseTiming,
   options: CallOptions,
 ): Promise<StoredYieldRequest[]> {
   const rows = await store.list(`${YIELD_ROW_PREFIX}${holder}/`, options);
   return rows.flatMap(({ name, row: { writer: asker, ageMs, heartbeatId } }) => {
-    if (ageMs === null || ageMs >= takeOverAgeMs) return [];
+    if (ageMs === null || ageMs >= takeoverAgeMs) return [];
     return [false, true]
       .map((isIsolated) => ({ lockName, holder, asker, isIsolated, heartbeatId }))
       .filter((request) => yieldRequestRow(request) === name);

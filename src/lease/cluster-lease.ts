@@ -9,7 +9,7 @@ import { leaseTiming } from "./timing.ts";
 
 const NEW_CLUSTER_LEASE_MS = 5_000;
 /** Milliseconds within which a running contender takes over a free lock. */
-const TAKE_OVER_MS = 2_000;
+const TAKEOVER_MS = 2_000;
 /** Pause between two reads of a lock without contenders, in milliseconds. */
 const READ_EVERY_MS = 100;
 
@@ -64,7 +64,7 @@ export async function agreeOnLease(options: ClusterLeaseOptions): Promise<Cluste
       else if (current.holder !== null && heartbeatId !== last)
         throw otherLeaseError(current.holder, current.leaseMs, leaseMs);
       if (heartbeatId !== last || current.holder !== null) since = clock.now();
-      if (!isIdle(row, clock.now() - since, leaseTiming(current.leaseMs).takeOverAgeMs)) {
+      if (!isIdle(row, clock.now() - since, leaseTiming(current.leaseMs).takeoverAgeMs)) {
         await sleep(clock, READ_EVERY_MS);
         continue;
       }
@@ -86,7 +86,7 @@ function currentLease(row: LockRow | null, stored: string | null, givenMs: numbe
   const settingMs = validLease(stored === null ? null : Number(stored));
   if (row === null) return { leaseMs: settingMs, holder: null };
   const rowMs = row.leaseMs ?? givenMs ?? OLDER_RELEASE_LEASE_MS;
-  const isExpired = row.ageMs !== null && row.ageMs >= leaseTiming(rowMs).takeOverAgeMs;
+  const isExpired = row.ageMs !== null && row.ageMs >= leaseTiming(rowMs).takeoverAgeMs;
   // Nodes of the older release 0.1.0 (3ca1cb9) lead without reading the setting.
   if (isExpired) return { leaseMs: settingMs ?? rowMs, holder: null };
   // The lease of Go's hedge is unknown, and must not replace that of the running nodes.
@@ -94,12 +94,12 @@ function currentLease(row: LockRow | null, stored: string | null, givenMs: numbe
   return { leaseMs: rowMs, holder: row.ageMs === null ? null : row.writer };
 }
 
-/** Whether no node contends for the lock. Contenders wait until its heartbeat is `takeOverAgeMs` old. */
-function isIdle(row: LockRow | null, unchangedMs: number, takeOverAgeMs: number): boolean {
+/** Whether no node contends for the lock. Contenders wait until its heartbeat is `takeoverAgeMs` old. */
+function isIdle(row: LockRow | null, unchangedMs: number, takeoverAgeMs: number): boolean {
   // The row's age is unknown.
-  if (row?.ageMs === null) return unchangedMs >= takeOverAgeMs + TAKE_OVER_MS;
-  const expiredMs = row === null || row.ageMs === Infinity ? 0 : row.ageMs - takeOverAgeMs;
-  return Math.max(unchangedMs, expiredMs) >= TAKE_OVER_MS;
+  if (row?.ageMs === null) return unchangedMs >= takeoverAgeMs + TAKEOVER_MS;
+  const expiredMs = row === null || row.ageMs === Infinity ? 0 : row.ageMs - takeoverAgeMs;
+  return Math.max(unchangedMs, expiredMs) >= TAKEOVER_MS;
 }
 
 function otherLeaseError(leader: string, leaseMs: number, givenMs: number): HedgerowError {

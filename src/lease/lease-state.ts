@@ -1,4 +1,4 @@
-import type { LockRow, TakeOver } from "../store/ports.ts";
+import type { LockRow, Takeover } from "../store/ports.ts";
 import { type LeaseTiming, leaseTiming } from "./timing.ts";
 
 /**
@@ -20,7 +20,7 @@ interface Watched {
   /** Heartbeat id of the row; null: no row. */
   readonly heartbeatId: string | null;
   readonly since: number;
-  /** How long an unchanged row must be watched before a take-over, by the longest lease that its holder may have. */
+  /** How long an unchanged row must be watched before a takeover, by the longest lease that its holder may have. */
   readonly forMs: number;
 }
 
@@ -30,7 +30,7 @@ const FREE: Watched = { heartbeatId: null, since: Number.NEGATIVE_INFINITY, forM
 export interface Leading {
   readonly kind: "leading";
   readonly token: number;
-  /** Send time of the last successful renewal, or of the take-over. */
+  /** Send time of the last successful renewal, or of the takeover. */
   readonly sentAt: number;
   /** From this time on the node does not lead, whatever its other state. */
   readonly deadline: number;
@@ -43,7 +43,7 @@ export type Step =
   | { readonly kind: "renew"; readonly state: Leading }
   | { readonly kind: "step-down" };
 
-export type TakeOverAttempt = Pick<TakeOver, "expectedToken" | "minAgeMs" | "watchedHeartbeatId">;
+export type TakeoverAttempt = Pick<Takeover, "expectedToken" | "minAgeMs" | "watchedHeartbeatId">;
 
 export function contendFrom(now: number): Contending {
   return { kind: "contending", attemptAt: now, watched: FREE };
@@ -54,14 +54,14 @@ export function contendFrom(now: number): Contending {
  * After the deadline another holder may have lost the row.
  */
 export function lost({ deadline }: Leading, now: number, timing: LeaseTiming): Contending {
-  const watched = { heartbeatId: null, since: now, forMs: timing.takeOverAgeMs };
+  const watched = { heartbeatId: null, since: now, forMs: timing.takeoverAgeMs };
   return { ...contendFrom(now), watched: now < deadline ? FREE : watched };
 }
 
-/** The next step. A contender reads the row `takeOverDelayMs` later than it could, which lets others go first. */
-export function nextStep(state: LockState, now: number, takeOverDelayMs = 0): Step {
+/** The next step. A contender reads the row `takeoverDelayMs` later than it could, which lets others go first. */
+export function nextStep(state: LockState, now: number, takeoverDelayMs = 0): Step {
   if (state.kind === "contending") {
-    const readAt = state.attemptAt + takeOverDelayMs;
+    const readAt = state.attemptAt + takeoverDelayMs;
     return now >= readAt ? { kind: "read" } : { kind: "wait", until: readAt };
   }
   if (now >= state.deadline) return { kind: "step-down" };
@@ -70,19 +70,19 @@ export function nextStep(state: LockState, now: number, takeOverDelayMs = 0): St
 }
 
 /** Decides what a contender does about the row that it read: take over now, or read again later. */
-export function decideTakeOver(
+export function decideTakeover(
   state: Contending,
   row: LockRow | null,
   now: number,
   timing: LeaseTiming,
-): { readonly state: Contending; readonly attempt: TakeOverAttempt | null } {
+): { readonly state: Contending; readonly attempt: TakeoverAttempt | null } {
   const watched = watch(state.watched, row, now, timing);
   const { forMs: minAgeMs } = watched;
   const next = (attemptAt: number): Contending => ({ kind: "contending", attemptAt, watched });
   // Without an age, only this node's own observation shows that no holder renews the row.
-  const takeOverAt =
+  const takeoverAt =
     row !== null && row.ageMs !== null ? now + minAgeMs - row.ageMs : watched.since + minAgeMs;
-  if (now < takeOverAt) return { state: next(takeOverAt), attempt: null };
+  if (now < takeoverAt) return { state: next(takeoverAt), attempt: null };
   if (row === null) return { state: next(now), attempt: { expectedToken: null, minAgeMs } };
   const attempt = { expectedToken: row.token, minAgeMs };
   return {
@@ -93,12 +93,12 @@ export function decideTakeOver(
 
 function watch(last: Watched, row: LockRow | null, now: number, timing: LeaseTiming): Watched {
   if (row === null) {
-    const forMs = Math.max(last.forMs, timing.takeOverAgeMs);
+    const forMs = Math.max(last.forMs, timing.takeoverAgeMs);
     return { heartbeatId: null, since: last.heartbeatId === null ? last.since : now, forMs };
   }
   // The longer lease counts: the holder's or this contender's.
   const heldByMs = row.leaseMs ?? timing.assumedLeaseMs;
-  const { takeOverAgeMs: forMs } = leaseTiming(Math.max(timing.leaseMs, heldByMs));
+  const { takeoverAgeMs: forMs } = leaseTiming(Math.max(timing.leaseMs, heldByMs));
   if (row.ageMs === Infinity) return { ...FREE, forMs };
   return {
     heartbeatId: row.heartbeatId,
@@ -108,17 +108,17 @@ function watch(last: Watched, row: LockRow | null, now: number, timing: LeaseTim
 }
 
 /** Attempt to take over a row that the holder of `token` has released. Fails for any other token. */
-export function takeOverReleased(token: number): TakeOverAttempt {
+export function takeOverReleased(token: number): TakeoverAttempt {
   return { expectedToken: token, minAgeMs: Infinity };
 }
 
 /** Attempt to take over a row that the holder of `token` has given up without a release. Fails for any other token. */
-export function takeOverPassed(token: number): TakeOverAttempt {
+export function takeOverPassed(token: number): TakeoverAttempt {
   return { expectedToken: token, minAgeMs: 0 };
 }
 
 /**
- * The state after a committed take-over. `sentAt` is its send time, which is earlier than the heartbeat in the
+ * The state after a committed takeover. `sentAt` is its send time, which is earlier than the heartbeat in the
  * database.
  */
 export function acquired(token: number, sentAt: number, timing: LeaseTiming): Leading {

@@ -6,12 +6,12 @@ import { Operation } from "../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";
 import { timeLeft } from "../store/calls.ts";
-import type { Fence, LockRow, LockStore, TakeOverResult } from "../store/ports.ts";
+import type { Fence, LockRow, LockStore, TakeoverResult } from "../store/ports.ts";
 import { isUsersRow } from "../store/reserved-names.ts";
 import * as leaseState from "./lease-state.ts";
 import { besideGo } from "./go-timing.ts";
 import type { LeaseTiming } from "./timing.ts";
-import { findTakeOver, newTakeOverId, releaseRow } from "./unknown-outcomes.ts";
+import { findTakeover, newTakeoverId, releaseRow } from "./unknown-outcomes.ts";
 
 /** A held lease, as writes need it. */
 export interface HeldLease {
@@ -48,9 +48,9 @@ export interface LeaseOptions {
   readonly onChange: (holds: boolean, token: number, why: string) => void;
   /** Called with each row that was read. */
   readonly onRow?: (row: LockRow) => void;
-  /** Called after each read of the row that did not lead to a take-over, with the error if there was one. */
+  /** Called after each read of the row that did not lead to a takeover, with the error if there was one. */
   readonly onMiss?: (error: HedgerowError | null) => void;
-  /** Whether this node must leave the lock to others. Checked at each renewal, and after a yield before a take-over. */
+  /** Whether this node must leave the lock to others. Checked at each renewal, and after a yield before a takeover. */
   readonly mustYield?: (options: CallOptions) => Promise<boolean>;
   /** Milliseconds for which this node must leave a free lock to others. Default 0. */
   readonly stayOutMs?: () => number;
@@ -88,11 +88,11 @@ export class Lease implements Leadership {
   #releasedToken: number | null = null;
   /** Token whose holder passes the lock to this contender, until the attempt starts. */
   #passed: { readonly token: number; readonly resolve: (isTaken: boolean) => void } | null = null;
-  #takeOverDelayMs = 0;
+  #takeoverDelayMs = 0;
   /** The token of the last takeover. */
   #acquiredToken: number | undefined;
   predecessorToken: number | null | undefined;
-  /** The `minToken` of the last take-over. */
+  /** The `minToken` of the last takeover. */
   #requestedToken = 0;
   /** Renewals without a response. */
   readonly #renewals = new Set<Promise<void>>();
@@ -116,7 +116,7 @@ export class Lease implements Leadership {
     this.#blocks = new BlockMeter(options.runtime.clock);
   }
 
-  /** Time of the last take-over or renewal, microseconds since the epoch; null while the lease is not held. */
+  /** Time of the last takeover or renewal, microseconds since the epoch; null while the lease is not held. */
   get renewedAtMicros(): number | null {
     const { clock } = this.options.runtime;
     const state = this.#state;
@@ -159,7 +159,7 @@ export class Lease implements Leadership {
     this.#running ??= this.#run();
   }
 
-  /** Starts as the holder of a take-over that was sent at `sentAt`. Calls `onChange` before it returns. */
+  /** Starts as the holder of a takeover that was sent at `sentAt`. Calls `onChange` before it returns. */
   startHolding(token: number, sentAt: number): void {
     this.#state = leaseState.acquired(token, sentAt, this.#timing);
     this.#announceGain(token);
@@ -168,7 +168,7 @@ export class Lease implements Leadership {
 
   /**
    * Reads the row now, because the lock may be free or its holder does not respond. With the released token, tries to
-   * take over without a read: the take-over's transaction checks the token.
+   * take over without a read: the takeover's transaction checks the token.
    */
   checkNow(releasedToken?: number): void {
     this.#checks++;
@@ -193,8 +193,8 @@ export class Lease implements Leadership {
   }
 
   /** Delay before this contender reads the row of a silent holder. Contenders ahead in the queue go first. */
-  set takeOverDelayMs(ms: number) {
-    this.#takeOverDelayMs = ms;
+  set takeoverDelayMs(ms: number) {
+    this.#takeoverDelayMs = ms;
     this.#wake?.();
   }
 
@@ -265,7 +265,7 @@ export class Lease implements Leadership {
         await this.#release("more nodes ask this one to yield than it reaches");
         continue;
       }
-      const step = leaseState.nextStep(this.#state, this.#now(), this.#takeOverDelayMs);
+      const step = leaseState.nextStep(this.#state, this.#now(), this.#takeoverDelayMs);
       if (step.kind === "wait") await this.#sleepUntil(step.until);
       else if (step.kind === "read") await this.#contend();
       else if (step.kind === "renew") this.#startRenewal(step.state);
@@ -306,30 +306,30 @@ export class Lease implements Leadership {
   }
 
   /** Reads the row. Returns how to take it over now, or null if this node must wait. */
-  async #read(): Promise<leaseState.TakeOverAttempt | null> {
+  async #read(): Promise<leaseState.TakeoverAttempt | null> {
     const { store, rowName, timing } = this.options;
     const row = await this.#call("read", (call) => store.read(rowName, call));
     if (row !== null) this.#onRow(row);
     this.#failures = 0;
     if (this.#state.kind !== "contending") return null;
-    const decision = leaseState.decideTakeOver(this.#state, row, this.#now(), timing);
+    const decision = leaseState.decideTakeover(this.#state, row, this.#now(), timing);
     this.#state = decision.state;
     return decision.attempt;
   }
 
-  async #takeOver(attempt: leaseState.TakeOverAttempt): Promise<boolean> {
+  async #takeOver(attempt: leaseState.TakeoverAttempt): Promise<boolean> {
     const { store, runtime, rowName, writer, timing, minToken } = this.options;
-    const takeOverId = isUsersRow(rowName) ? newTakeOverId(runtime) : undefined;
-    const contender = { name: rowName, writer, leaseMs: timing.leaseMs, takeOverId };
+    const takeoverId = isUsersRow(rowName) ? newTakeoverId(runtime) : undefined;
+    const contender = { name: rowName, writer, leaseMs: timing.leaseMs, takeoverId };
     this.#requestedToken = minToken?.() ?? 0;
-    const takeOver = { ...contender, ...attempt, minToken: this.#requestedToken };
+    const takeover = { ...contender, ...attempt, minToken: this.#requestedToken };
     const sentAt = this.#now();
-    const result = await this.#call("acquire", async (call): Promise<TakeOverResult> => {
+    const result = await this.#call("acquire", async (call): Promise<TakeoverResult> => {
       const rest = timeLeft(runtime.clock, call);
       try {
-        return await store.acquire(takeOver, call);
+        return await store.acquire(takeover, call);
       } catch (error) {
-        return { kind: "acquired", token: await findTakeOver(store, takeOver, error, rest()) };
+        return { kind: "acquired", token: await findTakeover(store, takeover, error, rest()) };
       }
     });
     if (result.kind === "acquired") {
@@ -418,7 +418,7 @@ export class Lease implements Leadership {
     }
   }
 
-  /** false if the store has ignored the last `minToken`, since the next take-over would be no better. */
+  /** false if the store has ignored the last `minToken`, since the next takeover would be no better. */
   #needsGreaterToken(token: number): boolean {
     if (this.heldLease() === null || token < this.#requestedToken) return false;
     return token < (this.options.minToken?.() ?? 0);
@@ -480,7 +480,7 @@ export class Lease implements Leadership {
   }
 
   #readNow(): void {
-    this.#postpone(-this.#takeOverDelayMs);
+    this.#postpone(-this.#takeoverDelayMs);
   }
 
   #postpone(ms = this.#pauseMs()): void {

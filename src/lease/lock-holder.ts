@@ -45,5 +45,5 @@ export function leaseLeftMs(row: LockRow, wallMicros: number): number | null {
   const ageMs = row.ageMs === null ? sinceRevokedMs : Math.max(row.ageMs, sinceRevokedMs ?? 0);
   if (ageMs === Infinity) return 0;
   if (ageMs === null || row.leaseMs === null) return null;
-  return Math.max(0, Math.floor(leaseTiming(row.leaseMs).takeOverAgeMs - Math.max(0, ageMs)));
+  return Math.max(0, Math.floor(leaseTiming(row.leaseMs).takeoverAgeMs - Math.max(0, ageMs)));
 }

@@ -39,5 +39,5 @@ export async function otherClustersWarning(
 }
 
 function mayBeHeld({ ageMs, leaseMs }: LockRow): boolean {
-  return (ageMs ?? 0) < leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS).takeOverAgeMs;
+  return (ageMs ?? 0) < leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS).takeoverAgeMs;
 }

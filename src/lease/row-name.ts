@@ -9,7 +9,7 @@ export function lockRowName(lockName: string): string {
 
 /**
  * Name of a named lock's row, the same as in Go's hedge: the bare name. A name that ends in `_` and digits is escaped,
- * since the row `order_42` would be the marker of a take-over of the lock `order`. So `order_42` has the row
+ * since the row `order_42` would be the marker of a takeover of the lock `order`. So `order_42` has the row
  * `hedge/spindle/named/order/42`. Throws `invalid_argument` for a name that belongs to Hedgerow's own rows, and
  * `too_large`.
  */

@@ -8,14 +8,14 @@ export interface LeaseTiming {
   /** Time from the last successful renewal until a leader must stop leading. */
   readonly holdMs: number;
   /** Age of the heartbeat, by the database's clock, at which contenders may take over. */
-  readonly takeOverAgeMs: number;
+  readonly takeoverAgeMs: number;
   /** Pause after a failed call, before jitter. */
   readonly retryMs: number;
   /** Lease to assume for a holder whose row has none, as older releases and Go's hedge write it. */
   readonly assumedLeaseMs: number;
 }
 
-/** Default timeout of calls to the leader: long enough for a fail-over after a crash. */
+/** Default timeout of calls to the leader: long enough for a failover after a crash. */
 export function leaderCallTimeoutMs(leaseMs: number): number {
   return Math.max(10_000, 2 * leaseMs);
 }
@@ -25,7 +25,7 @@ export function leaseTiming(leaseMs: number, assumedLeaseMs = leaseMs): LeaseTim
     leaseMs,
     renewEveryMs: leaseMs / 3,
     holdMs: 0.9 * leaseMs - 100,
-    takeOverAgeMs: leaseMs + Math.min(1_000, leaseMs / 4),
+    takeoverAgeMs: leaseMs + Math.min(1_000, leaseMs / 4),
     retryMs: Math.min(1_000, leaseMs / 20),
     assumedLeaseMs,
   };

@@ -9,25 +9,25 @@ import { isUsersRow } from "../store/reserved-names.ts";
 /** Milliseconds before a release is repeated. */
 const REPEAT_AFTER_MS = 20;
 
-/** An id for one take-over: 52 random bits, never 0. */
-export function newTakeOverId({ random }: Runtime): number {
+/** An id for one takeover: 52 random bits, never 0. */
+export function newTakeoverId({ random }: Runtime): number {
   return Number(Bun.hash.xxHash64(random.id()) >> 12n) + 1;
 }
 
 /**
- * Returns the token of a take-over that has failed with `error`, if the lock's row proves that it was committed. Throws
+ * Returns the token of a takeover that has failed with `error`, if the lock's row proves that it was committed. Throws
  * `error` otherwise.
  */
-export async function findTakeOver(
+export async function findTakeover(
   store: LockStore,
-  { name, writer, takeOverId }: LockContender,
+  { name, writer, takeoverId }: LockContender,
   error: unknown,
   call: CallOptions,
 ): Promise<number> {
   const hasTime = (call.timeoutMs ?? Infinity) >= 1;
-  if (takeOverId === undefined || !isOutcomeUnknown(error) || !hasTime) throw error;
+  if (takeoverId === undefined || !isOutcomeUnknown(error) || !hasTime) throw error;
   const row = await store.read(name, call).catch(() => null); // the outcome stays unknown
-  if (row?.takeOverId === takeOverId && row.writer === writer) return row.token;
+  if (row?.takeoverId === takeoverId && row.writer === writer) return row.token;
   throw error;
 }
 

@@ -132,7 +132,7 @@ export class Acquisition {
     // The first waiter needs no leader.
     const ahead = response?.reply.ahead ?? 0;
     const leader = response?.token ?? this.#leader;
-    this.#lease.takeOverDelayMs = ahead * HANDOVER_MS;
+    this.#lease.takeoverDelayMs = ahead * HANDOVER_MS;
     // The release may have happened between two leaders.
     if (leader !== this.#leader && ahead === 0) this.#lease.checkNow();
     this.#leader = leader;

@@ -2,8 +2,8 @@ import { errorFields } from "../errors.ts";
 import {
   contendFrom,
   type Contending,
-  decideTakeOver,
-  type TakeOverAttempt,
+  decideTakeover,
+  type TakeoverAttempt,
 } from "../lease/lease-state.ts";
 import { holderOf } from "../lease/lock-holder.ts";
 import { leaseTiming } from "../lease/timing.ts";
@@ -20,7 +20,7 @@ const MIN_GAP_MS = 1_000;
 const READ_SHARE = 1 / 20;
 /** Maximum rows per call to the store. */
 const PAGE = 2_000;
-/** Maximum concurrent take-overs. Renewals use the same connections. */
+/** Maximum concurrent takeovers. Renewals use the same connections. */
 const GROUP = 8;
 /** Milliseconds between two pages or groups. */
 const PAUSE_MS = 10;
@@ -37,7 +37,7 @@ export interface ExpiredLocksOptions extends SweeperOptions {
 
 interface ExpiredLock extends ListedLock {
   readonly leaseMs: number;
-  readonly attempt: TakeOverAttempt;
+  readonly attempt: TakeoverAttempt;
 }
 
 /**
@@ -108,7 +108,7 @@ export class ExpiredLocks {
       // Any caller can judge a known age. Only a lock's users know a lease that its row lacks.
       if (ageMs !== null || leaseMs === null || watched.size >= MAX_WATCHED) continue;
       const last = this.#watched.get(name) ?? contendFrom(now);
-      const { state, attempt } = decideTakeOver(last, row, now, leaseTiming(leaseMs));
+      const { state, attempt } = decideTakeover(last, row, now, leaseTiming(leaseMs));
       watched.set(name, state);
       if (attempt !== null) expired.push({ name, row, leaseMs, attempt });
     }
@@ -120,8 +120,8 @@ export class ExpiredLocks {
     const { store, self, logger, onFreed } = this.options;
     const { name, row, leaseMs, attempt } = lock;
     try {
-      const takeOver = { name, writer: self, leaseMs, ...attempt, releases: true };
-      const result = await store.acquire(takeOver);
+      const takeover = { name, writer: self, leaseMs, ...attempt, releases: true };
+      const result = await store.acquire(takeover);
       watched.delete(name);
       if (result.kind === "refused") return;
       logger.debug("freed an expired lock", { lock: name, holder: row.writer });

@@ -1,16 +1,16 @@
 import { CALL_BOUNDS, CallLimiter } from "../concurrency/call-limiter.ts";
 import { errorFields, HedgerowError } from "../errors.ts";
-import { contendFrom, decideTakeOver } from "../lease/lease-state.ts";
+import { contendFrom, decideTakeover } from "../lease/lease-state.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
-import { findTakeOver, newTakeOverId, releaseRow } from "../lease/unknown-outcomes.ts";
+import { findTakeover, newTakeoverId, releaseRow } from "../lease/unknown-outcomes.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { timeLeft } from "../store/calls.ts";
 import type { AbandonedLocks } from "./abandoned-locks.ts";
 import type { LocksOptions } from "./locks-options.ts";
 import type { LockQueueClient } from "./lock-queue-client.ts";
 
-/** Limits concurrent take-overs, since thousands of results at once would block the event loop. */
+/** Limits concurrent takeovers, since thousands of results at once would block the event loop. */
 const BOUNDS = { ...CALL_BOUNDS, running: 256 };
 
 /** A lock's name, a contender's lease, and its text in the lock's row. */
@@ -20,7 +20,7 @@ export interface LockTerms {
   readonly writer: string;
 }
 
-/** A committed take-over that nothing renews yet. Times are by the clock's `now`. */
+/** A committed takeover that nothing renews yet. Times are by the clock's `now`. */
 export interface LockGrant {
   readonly token: number;
   readonly sentAt: number;
@@ -68,7 +68,7 @@ export class FreeLocks {
 
   /**
    * Takes a free lock, whether it has waiters or not. Throws `taken` if it is held. Returns null if the caller needs a
-   * take-over of its own, as for an expired lock.
+   * takeover of its own, as for an expired lock.
    */
   async tryAcquire<Held>(
     terms: LockTerms,
@@ -87,7 +87,7 @@ export class FreeLocks {
       );
       if (row === null || row.ageMs === Infinity) return await this.#take(terms, operation, accept);
       const now = clock.now();
-      if (decideTakeOver(contendFrom(now), row, now, timing).attempt !== null) return null;
+      if (decideTakeover(contendFrom(now), row, now, timing).attempt !== null) return null;
       throw lockTakenError(name);
     });
   }
@@ -125,14 +125,14 @@ export class FreeLocks {
     isRetried: boolean,
   ): Promise<number | null> {
     const { store, runtime } = this.options;
-    const takeOverId = newTakeOverId(runtime);
-    const contender = { name: namedRowName(name), writer, leaseMs, takeOverId };
+    const takeoverId = newTakeoverId(runtime);
+    const contender = { name: namedRowName(name), writer, leaseMs, takeoverId };
     const call = { timeoutMs: leaseMs };
     const rest = timeLeft(runtime.clock, call);
     try {
       return (await store.acquireFree?.(contender, { ...call, isRetried })) ?? null;
     } catch (error) {
-      return await findTakeOver(store, contender, error, rest());
+      return await findTakeover(store, contender, error, rest());
     }
   }
 

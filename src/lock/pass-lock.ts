@@ -14,7 +14,7 @@ export const RELEASE_AFTER_MS = 50;
 const RESPONSE_TIMEOUT_MS = 2_000;
 
 /**
- * Ends a hold by the next waiter's take-over, which saves the transaction of a release. Releases the lock if the waiter
+ * Ends a hold by the next waiter's takeover, which saves the transaction of a release. Releases the lock if the waiter
  * does not take it. The holder must have stopped relying on the lock.
  */
 export async function passLock(

@@ -9,7 +9,7 @@ export const SWEEP_EVERY_MS = 300_000;
 const MANY_RELEASES = 100;
 /** Milliseconds between checks whether a sweep is due. A check needs no I/O. */
 const CHECK_EVERY_MS = 10_000;
-/** Minimum milliseconds from a take-over to the deletion of its row. */
+/** Minimum milliseconds from a takeover to the deletion of its row. */
 const MIN_AGE_MS = 300_000;
 /** Minimum milliseconds by the monotonic clock from listing a released lock to deleting it. */
 const WAIT_MS = 60_000;
@@ -76,7 +76,7 @@ export class ReleasedLocks {
     let page: Fence[] = [];
     do {
       page = await store.listReleased(page.at(-1)?.name ?? null, PAGE);
-      // A token is the time of its take-over, so its age outlasts a term.
+      // A token is the time of its takeover, so its age outlasts a term.
       const wallMicros = clock.wallMicros();
       const ageMs = ({ token }: Fence) => (wallMicros - token) / 1e3;
       const old = page.filter((lock) => ageMs(lock) >= MIN_AGE_MS);

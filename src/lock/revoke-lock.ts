@@ -16,7 +16,7 @@ export interface RevokedLock {
 }
 
 /**
- * Revokes a lock by a take-over without a new holder: the row gets a new token and a fresh heartbeat, and keeps its
+ * Revokes a lock by a takeover without a new holder: the row gets a new token and a fresh heartbeat, and keeps its
  * lease. The holder's next renewal fails, and contenders wait for a whole lease, as after a crash.
  */
 export async function revokeLock(
@@ -35,7 +35,7 @@ export async function revokeLock(
   const rest = () => ({ timeoutMs: operation.remainingMs(), signal: operation.signal });
   const leftMs = (row: LockRow) => leaseLeftMs(row, clock.wallMicros());
   let row = await store.read(rowName, rest());
-  // A store may refuse the take-over if the holder has renewed the lock since the read.
+  // A store may refuse the takeover if the holder has renewed the lock since the read.
   for (;;) {
     if (row === null || leftMs(row) === 0) {
       throw new HedgerowError("not_found", `${what} is not held: see \`hedgerow locks\``);
@@ -47,13 +47,13 @@ export async function revokeLock(
       throw new HedgerowError("conflict", `${problem}: check again with \`hedgerow locks\``);
     }
     const leaseMs = row.leaseMs ?? DEFAULT_LOCK_LEASE_MS;
-    const { takeOverAgeMs } = leaseTiming(leaseMs);
-    if (holder.isRevoked) return { holder, freeInMs: leftMs(row) ?? takeOverAgeMs };
-    const takeOver = { name: rowName, writer: revokedWriterOf(row), leaseMs, minAgeMs: 0 };
+    const { takeoverAgeMs } = leaseTiming(leaseMs);
+    if (holder.isRevoked) return { holder, freeInMs: leftMs(row) ?? takeoverAgeMs };
+    const takeover = { name: rowName, writer: revokedWriterOf(row), leaseMs, minAgeMs: 0 };
     const seen = { expectedToken: row.token, watchedHeartbeatId: row.heartbeatId };
-    const result = await store.acquire({ ...takeOver, ...seen }, rest());
+    const result = await store.acquire({ ...takeover, ...seen }, rest());
     if (result.kind === "acquired") {
-      return { holder: { ...holder, isRevoked: true }, freeInMs: takeOverAgeMs };
+      return { holder: { ...holder, isRevoked: true }, freeInMs: takeoverAgeMs };
     }
     row = result.row;
   }

@@ -50,7 +50,7 @@ export async function joinThroughLockRow(options: LockRowJoinOptions): Promise<v
   }
   if (!isReachable) return;
   const error = await joining.meet(writer);
-  const holds = ageMs !== null && ageMs < leaseTiming(leaseMs).takeOverAgeMs;
+  const holds = ageMs !== null && ageMs < leaseTiming(leaseMs).takeoverAgeMs;
   if (error?.code !== "other_cluster" || !holds) return;
   if (peers.isForeign?.(writer) === true) {
     const problem = "the lock's holder is of another cluster, as in a copied database";
@@ -68,6 +68,6 @@ export async function joinThroughLockRow(options: LockRowJoinOptions): Promise<v
 function checkLease(row: LockRow, ownMs: number): void {
   const { leaseMs, ageMs } = row;
   if (leaseMs === null || leaseMs === ownMs) return;
-  if (ageMs !== null && ageMs >= leaseTiming(leaseMs).takeOverAgeMs) return;
+  if (ageMs !== null && ageMs >= leaseTiming(leaseMs).takeoverAgeMs) return;
   throw otherLeaseError(ownMs, leaseMs);
 }

@@ -72,9 +72,9 @@ function rememberLocks(store: string, locks: LockStore, held: Map<string, LeftLo
   };
   return {
     ...locks,
-    async acquire(takeOver, options) {
-      const result = await locks.acquire(takeOver, options);
-      const { name } = takeOver;
+    async acquire(takeover, options) {
+      const result = await locks.acquire(takeover, options);
+      const { name } = takeover;
       if (result.kind === "acquired") held.set(name, { store, name, token: result.token });
       return result;
     },

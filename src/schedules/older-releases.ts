@@ -71,5 +71,5 @@ export function unmarkPause(stored: ScheduleState): ScheduleState {
 /** Whether a schedule's lock has an unexpired lease of an older release: 10 s, instead of `currentLeaseMs`. */
 export function hasLegacyLease({ leaseMs, ageMs }: LockRow, currentLeaseMs: number): boolean {
   if (leaseMs === null || leaseMs === currentLeaseMs) return false;
-  return (ageMs ?? 0) < leaseTiming(leaseMs).takeOverAgeMs;
+  return (ageMs ?? 0) < leaseTiming(leaseMs).takeoverAgeMs;
 }

@@ -32,7 +32,7 @@ export async function runJob(
   if (result.isJobRunning) held.leaveToExpire("its job has not ended");
   const ended = endRun(started.state, result, wallMs(runtime.clock));
   monitor.onRunEnded(name, ended, result.stack);
-  // Each repetition writes the same values, so a late put is harmless. The token is valid until the next take-over, so
+  // Each repetition writes the same values, so a late put is harmless. The token is valid until the next takeover, so
   // an outcome survives an outage of the database that outlasts the lease.
   const write = { fence: { name: held.name, token: held.token } };
   while (!schedule.shutdown.aborted) {

@@ -23,7 +23,7 @@ const MINUTE_MS = 60_000;
 const MAX_SKEW_MS = 24 * 60 * MINUTE_MS;
 /** Maximum time by which the progress of an older release may be ahead of this node's and the database's clock. */
 const MAX_EARLY_MS = 5 * MINUTE_MS;
-/** Delay after which a time counts as missed. It covers a fail-over of the leader. */
+/** Delay after which a time counts as missed. It covers a failover of the leader. */
 const MISSED_AFTER_MS = MINUTE_MS;
 /** Grace period before a process's start, in milliseconds. Only earlier times count as missed at the start. */
 const STARTING_MS = 2_000;

@@ -259,7 +259,7 @@ export class ScheduleWorker {
     const isIdle = plan?.run === null && plan.recorded.length === 0;
     const afterBackoff = this.#afterBackoff(isIdle ? BACKOFF_MS.longestIdle : BACKOFF_MS.longest);
     // A heartbeat without an age expires a lease after this node has first seen it.
-    const expiresInMs = Math.ceil(TIMING.takeOverAgeMs - this.#follower.unconfirmedMs);
+    const expiresInMs = Math.ceil(TIMING.takeoverAgeMs - this.#follower.unconfirmedMs);
     const expiresAt = expiresInMs > 0 ? this.#now() + expiresInMs + 1 : Infinity;
     this.#pollAt = Math.min(afterBackoff, isIdle ? plan.pollAt : expiresAt);
     return null;

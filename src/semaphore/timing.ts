@@ -27,7 +27,7 @@ export function permitTiming(nodeLeaseMs: number): PermitTiming {
   return {
     leaseMs,
     renewEveryMs: nodeLeaseMs / 3,
-    revokeAfterMs: leaseTiming(leaseMs).takeOverAgeMs,
+    revokeAfterMs: leaseTiming(leaseMs).takeoverAgeMs,
     pollMs: Math.min(10_000, nodeLeaseMs / 2),
     pollGraceMs,
     waiterExpiryMs: pollGraceMs + 1_000,

@@ -21,7 +21,7 @@ import {
   NO_APPEND_ID,
   type PermitChange,
   type LockContender,
-  type TakeOver,
+  type Takeover,
   type Trim,
 } from "./ports.ts";
 import { checkLockRow, checkUserKey, DUE_PREFIX, settingRow } from "./reserved-names.ts";
@@ -66,10 +66,10 @@ export function checkContender({ name, writer, leaseMs }: LockContender): void {
   if (!(leaseMs > 0)) throw usageError("leaseMs must be more than 0 milliseconds");
 }
 
-export function checkTakeOver(takeOver: TakeOver): void {
-  checkContender(takeOver);
-  if (takeOver.expectedToken !== null) checkToken(takeOver.expectedToken);
-  if (!(takeOver.minAgeMs >= 0)) {
+export function checkTakeover(takeover: Takeover): void {
+  checkContender(takeover);
+  if (takeover.expectedToken !== null) checkToken(takeover.expectedToken);
+  if (!(takeover.minAgeMs >= 0)) {
     throw usageError("minAgeMs must be 0 or more milliseconds");
   }
 }

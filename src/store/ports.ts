@@ -79,7 +79,7 @@ export interface ServerHistory {
 
 /** A lock's row as read from the store. */
 export interface LockRow {
-  /** Fencing token of the last take-over, microseconds since the epoch; 0 if the row has none. */
+  /** Fencing token of the last takeover, microseconds since the epoch; 0 if the row has none. */
   readonly token: number;
   /** The node that took over the lock last. It need not lead now. */
   readonly writer: string;
@@ -95,13 +95,13 @@ export interface LockRow {
   readonly ageMs: number | null;
   /** Lease of the last holder in milliseconds; null if unknown. */
   readonly leaseMs: number | null;
-  /** Whether the store has no record of a Hedgerow take-over with this token. Only on tables of Go's hedge. */
+  /** Whether the store has no record of a Hedgerow takeover with this token. Only on tables of Go's hedge. */
   readonly isGoTerm?: boolean;
   /**
-   * Equals the contender's `takeOverId` while its claim is valid and was never renewed. Otherwise it is absent or
-   * another number. Absent on a store that finds the outcome of a take-over by itself.
+   * Equals the contender's `takeoverId` while its claim is valid and was never renewed. Otherwise it is absent or
+   * another number. Absent on a store that finds the outcome of a takeover by itself.
    */
-  readonly takeOverId?: number;
+  readonly takeoverId?: number;
 }
 
 export interface LockContender {
@@ -111,14 +111,14 @@ export interface LockContender {
   /** The contender's lease in milliseconds, for other nodes to read. */
   readonly leaseMs: number;
   /**
-   * A random positive integer. If the outcome of the take-over is unknown, a later `read` of the same store that shows
+   * A random positive integer. If the outcome of the takeover is unknown, a later `read` of the same store that shows
    * this id proves a durable commit. Only for users' locks.
    */
-  readonly takeOverId?: number | undefined;
+  readonly takeoverId?: number | undefined;
 }
 
-export interface TakeOver extends LockContender {
-  /** Token of the row that the contender read; null: no row. The take-over fails if the row has another token now. */
+export interface Takeover extends LockContender {
+  /** Token of the row that the contender read; null: no row. The takeover fails if the row has another token now. */
   readonly expectedToken: number | null;
   /** Minimum age of the heartbeat in milliseconds. */
   readonly minAgeMs: number;
@@ -136,7 +136,7 @@ export interface TakeOver extends LockContender {
   readonly minToken?: number | undefined;
 }
 
-export type TakeOverResult =
+export type TakeoverResult =
   | { readonly kind: "acquired"; readonly token: number }
   | { readonly kind: "refused"; readonly row: LockRow | null };
 
@@ -189,11 +189,11 @@ export interface LockStore {
    * Takes over the lock in one transaction, which reads the row and checks it by the database's clock. The new token
    * is greater than all earlier ones of this lock, even if the row was deleted meanwhile.
    */
-  acquire(takeOver: TakeOver, options?: CallOptions): Promise<TakeOverResult>;
+  acquire(takeover: Takeover, options?: CallOptions): Promise<TakeoverResult>;
   /**
    * Takes over a user's lock if it has no row or is released, and returns the new token, as `acquire` does. Concurrent
    * calls may share a transaction. Returns null if nothing was written, which may also happen to a free lock whose row
-   * is in use. Absent if a take-over needs a read first, as beside Go's hedge.
+   * is in use. Absent if a takeover needs a read first, as beside Go's hedge.
    */
   readonly acquireFree?:
     ((contender: LockContender, options?: RetriedOptions) => Promise<number | null>) | undefined;

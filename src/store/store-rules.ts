@@ -1,14 +1,14 @@
-import type { LockRow, LogPage, PageSize, ReadLimit, StoredEntry, TakeOver } from "./ports.ts";
+import type { LockRow, LogPage, PageSize, ReadLimit, StoredEntry, Takeover } from "./ports.ts";
 
 /**
  * Whether a contender may take over the row that its transaction has just read: only if the row still has the
  * expected token, and its heartbeat is old enough. All stores use this function.
  */
-export function mayTakeOver(row: LockRow | null, takeOver: TakeOver): boolean {
-  if (row === null) return takeOver.expectedToken === null;
-  if (row.token !== takeOver.expectedToken) return false;
-  if (row.ageMs !== null && row.ageMs >= takeOver.minAgeMs) return true;
-  return row.heartbeatId === takeOver.watchedHeartbeatId;
+export function mayTakeOver(row: LockRow | null, takeover: Takeover): boolean {
+  if (row === null) return takeover.expectedToken === null;
+  if (row.token !== takeover.expectedToken) return false;
+  if (row.ageMs !== null && row.ageMs >= takeover.minAgeMs) return true;
+  return row.heartbeatId === takeover.watchedHeartbeatId;
 }
 
 /** Maximum token and timestamp, in microseconds since the epoch: in the year 2255. Leaves room for later ones. */

@@ -16,7 +16,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "default timeout of a call",
       ms: 10_000,
-      why: "It covers a leader's fail-over at the default lease, and a caller still gets its error soon.",
+      why: "It covers a leader's failover at the default lease, and a caller still gets its error soon.",
       typescript: "client-options.ts timeoutMs",
       python: "_transport/calls.py _DEFAULT_TIMEOUT",
       go: "defaultTimeout",

@@ -19,14 +19,14 @@ function everyCall(
   options?: CallOptions,
 ): Promise<unknown>[] {
   const { lock, log, semaphores } = store;
-  const takeOver = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
+  const takeover = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
   const permit = { owner: "o", holder: "h:1", incarnation: 1, grant: "g", detached: false };
   const change = { semaphore: "fresh", limit: 1, release: [], acquire: [permit] };
   const size = { count: 1, bytes: 1 };
   return lookedAtLater([
     store.ping(options),
     lock.read("fresh", options),
-    lock.acquire({ ...takeOver, name: "fresh" }, options),
+    lock.acquire({ ...takeover, name: "fresh" }, options),
     lock.renew(fence.name, fence.token, options),
     lock.release(fence.name, fence.token, options),
     log.time(options),

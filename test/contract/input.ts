@@ -44,7 +44,7 @@ const REFUSED: readonly (readonly [string, ErrorCode])[] = [
 export function inputContract(makeWorld: MakeWorld): void {
   describe("unusual names and values", () => {
     const { store, other, fence } = useWorld(makeWorld);
-    const takeOver = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
+    const takeover = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
     const permit = { owner: "o", holder: "h:1", incarnation: 1, grant: "g", detached: false };
     const taking = (what: Partial<Permit>, semaphore = "s") => [
       { semaphore, limit: 1, release: [], acquire: [{ ...permit, ...what }] },
@@ -122,8 +122,8 @@ export function inputContract(makeWorld: MakeWorld): void {
       for (const [name, code] of REFUSED) {
         const calls = [
           lock.read(name),
-          lock.acquire({ ...takeOver, name }),
-          lock.acquire({ ...takeOver, name: "fine", writer: name }),
+          lock.acquire({ ...takeover, name }),
+          lock.acquire({ ...takeover, name: "fine", writer: name }),
           lock.renew(name, 1),
           lock.release(name, 1),
           append(log, [entry("k", "1", "v")], { ...claim, name }),
@@ -178,7 +178,7 @@ export function inputContract(makeWorld: MakeWorld): void {
         const calls = [
           lock.renew("demo", wrong),
           lock.release("demo", wrong),
-          lock.acquire({ ...takeOver, name: "demo", expectedToken: wrong }),
+          lock.acquire({ ...takeover, name: "demo", expectedToken: wrong }),
           append(log, [], { ...claim, token: wrong }),
           semaphores.change([{ ...noPermits, limit: wrong }], claim),
           semaphores.change(taking({ incarnation: wrong }), claim),
@@ -188,7 +188,7 @@ export function inputContract(makeWorld: MakeWorld): void {
       const none = semaphores.change([{ ...noPermits, limit: 0 }], claim);
       await expectCode(none, "invalid_argument");
       for (const minAgeMs of [-1, Number.NaN]) {
-        await expectCode(lock.acquire({ ...takeOver, name: "demo", minAgeMs }), "invalid_argument");
+        await expectCode(lock.acquire({ ...takeover, name: "demo", minAgeMs }), "invalid_argument");
       }
     });
   });

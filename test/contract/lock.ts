@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { ListedLock, LockStore, TakeOver, UnreleasedPage } from "../../src/store/ports.ts";
+import type { ListedLock, LockStore, Takeover, UnreleasedPage } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
@@ -17,14 +17,14 @@ function maxAgeMs(since: number): number {
 export function lockContract(makeWorld: MakeWorld): void {
   describe("lock", () => {
     const { world, store, other, fence } = useWorld(makeWorld);
-    const first = (name: string, writer = "a:1"): TakeOver => ({
+    const first = (name: string, writer = "a:1"): Takeover => ({
       name,
       writer,
       expectedToken: null,
       leaseMs: 2_000,
       minAgeMs: LEASE_MS,
     });
-    const later = (name: string, expectedToken: number, more: Partial<TakeOver> = {}) => ({
+    const later = (name: string, expectedToken: number, more: Partial<Takeover> = {}) => ({
       ...first(name, "b:2"),
       expectedToken,
       ...more,
@@ -34,8 +34,8 @@ export function lockContract(makeWorld: MakeWorld): void {
       for (const { lock } of [store(), other()]) await lock.list("");
       await world().passMs(LEASE_MS + 1);
     };
-    const acquire = async (lock: LockStore, takeOver: TakeOver): Promise<number> => {
-      const result = await lock.acquire(takeOver);
+    const acquire = async (lock: LockStore, takeover: Takeover): Promise<number> => {
+      const result = await lock.acquire(takeover);
       if (result.kind !== "acquired") throw new Error(`refused: ${JSON.stringify(result.row)}`);
       return result.token;
     };
@@ -200,7 +200,7 @@ export function lockContract(makeWorld: MakeWorld): void {
       expect(await acquire(other().lock, first("demo"))).toBeGreaterThan(claim.token);
     });
 
-    test("tokens rise through take-overs, releases and deletions", async () => {
+    test("tokens rise through takeovers, releases and deletions", async () => {
       let token = await acquire(store().lock, first("demo"));
       for (let i = 0; i < 5; i++) {
         await store().lock.release("demo", token);
@@ -216,8 +216,8 @@ export function lockContract(makeWorld: MakeWorld): void {
     test.each(ROWS)(
       "%s: a released lock is deleted, its token is fenced, the next one is greater",
       async (name) => {
-        const takeOver = { ...first(name), leaseMs: LEASE_MS };
-        const token = await acquire(store().lock, takeOver);
+        const takeover = { ...first(name), leaseMs: LEASE_MS };
+        const token = await acquire(store().lock, takeover);
         const held = await acquire(store().lock, first(`${name}x`));
         const own = await acquire(store().lock, first("hedge/spindle/lockname/c"));
         await store().lock.release("hedge/spindle/lockname/c", own);
@@ -236,7 +236,7 @@ export function lockContract(makeWorld: MakeWorld): void {
         // A contender that read the row before its deletion is refused. The next one gets a greater token.
         const late = await store().lock.acquire(later(name, token));
         expect(late).toEqual({ kind: "refused", row: null });
-        expect(await acquire(other().lock, takeOver)).toBeGreaterThan(token);
+        expect(await acquire(other().lock, takeover)).toBeGreaterThan(token);
       },
     );
 
@@ -347,7 +347,7 @@ export function lockContract(makeWorld: MakeWorld): void {
       expect(listed[0]?.row.ageMs === null).toBe(lock.lacksAges === true);
     });
 
-    test("a take-over that releases needs the watched heartbeat, and leaves a free lock with a new token", async () => {
+    test("a takeover that releases needs the watched heartbeat, and leaves a free lock with a new token", async () => {
       const { lock } = store();
       const token = await acquire(lock, first("demo"));
       const freeing = async () => {

@@ -93,7 +93,7 @@ export function logContract(makeWorld: MakeWorld): void {
       for (const key of ["k", "l"]) expect(await values(key)).toEqual(["after"]);
     });
 
-    test("a former leader writes nothing after a take-over", async () => {
+    test("a former leader writes nothing after a takeover", async () => {
       const former = await fence();
       const successor = await takeOver(former);
       await expectCode(append(store().log, [entry("k", "old", "old")], former), "fenced");

@@ -8,7 +8,7 @@ import type {
   LogStore,
   SemaphoreStore,
   Store,
-  TakeOver,
+  Takeover,
 } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 
@@ -84,10 +84,10 @@ export async function connectFull(world: Pick<World, "connect">): Promise<FullSt
 export async function takeFence(
   store: Store,
   name: string,
-  takeOver: Partial<TakeOver> = {},
+  takeover: Partial<Takeover> = {},
 ): Promise<Fence> {
   const first = { writer: WRITER, expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
-  const result = await store.lock.acquire({ ...first, name, ...takeOver });
+  const result = await store.lock.acquire({ ...first, name, ...takeover });
   if (result.kind !== "acquired") throw new Error(`refused: ${JSON.stringify(result.row)}`);
   return { name, token: result.token };
 }

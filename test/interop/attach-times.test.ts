@@ -1,4 +1,4 @@
-// The promised times of rolling restarts and take-overs, with the lease of the manifests.
+// The promised times of rolling restarts and takeovers, with the lease of the manifests.
 import { expect } from "bun:test";
 import {
   describeTimed,

@@ -16,7 +16,7 @@ import { StepLoad } from "./state-trial/step-load.ts";
 const MAX_CLUSTERS = 2;
 /** Includes the wait for the other drivers' rounds. */
 const TIMEOUT_MS = 1_800_000;
-/** Longer than a take-over, so some alarms sleep through each fault. */
+/** Longer than a takeover, so some alarms sleep through each fault. */
 const MAX_DELAY_MS = 5_000;
 /** The load runs at least until its history has these numbers of events. */
 const MINIMUMS = {

@@ -45,7 +45,7 @@ async function untilWritable(nodes: readonly Node[]): Promise<void> {
   await Promise.all(writes);
 }
 
-async function expectFailOvers(
+async function expectFailovers(
   kind: StoreKind,
   nodes: number,
   signal: NodeJS.Signals,
@@ -56,18 +56,18 @@ async function expectFailOvers(
     await conclusively(async () => {
       const took = await failOver(kind, nodes, signal);
       times.push(took.ms);
-      expectWithin("the fail-over", took, boundMs);
+      expectWithin("the failover", took, boundMs);
     });
   }
   console.log(`${kind.name}, ${nodes} nodes, ${signal}, ms: ${times.map(Math.round).join(" ")}`);
 }
 
-describeOnStores("fail-over", (kind) => {
+describeOnStores("failover", (kind) => {
   for (const nodes of kind.clusterSizes) {
     test(
       `kill -9 of the leader of ${nodes}: writes are accepted again within ${kind.killedMs} ms in each of ${RUNS} runs`,
       async () => {
-        await expectFailOvers(kind, nodes, "SIGKILL", kind.killedMs);
+        await expectFailovers(kind, nodes, "SIGKILL", kind.killedMs);
       },
       RUNS * MAX_RUNS * 120_000,
     );
@@ -75,7 +75,7 @@ describeOnStores("fail-over", (kind) => {
     test(
       `SIGTERM of the leader of ${nodes}: writes are accepted again within 1 s in each of ${RUNS} runs`,
       async () => {
-        await expectFailOvers(kind, nodes, "SIGTERM", 1_000);
+        await expectFailovers(kind, nodes, "SIGTERM", 1_000);
       },
       RUNS * MAX_RUNS * 120_000,
     );

@@ -130,7 +130,7 @@ describeOnStores("hedgerow lock", (kind) => {
         expect(await first.ended()).toBe(125);
         expect(first.stderr).toMatch(/^hedgerow lock: .*: lost, SIGTERM to the command \(\w+\)\n$/);
         const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
-        const taken = await next.heldOrNull(kind.takeOverWaitMs);
+        const taken = await next.heldOrNull(kind.takeoverWaitMs);
         if (taken === null) requireLockedStore(second);
         else {
           expect(Number(taken.claim)).toBeGreaterThan(Number(stale));
@@ -158,7 +158,7 @@ describeOnStores("hedgerow lock", (kind) => {
       await until("the node holds it", () => relay.heldBack > 0);
       second.signal("SIGSTOP");
       const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
-      const taken = await next.heldOrNull(kind.takeOverWaitMs);
+      const taken = await next.heldOrNull(kind.takeoverWaitMs);
       if (taken === null) requireLockedStore(second);
       release();
       await Bun.sleep(1_000);
@@ -209,7 +209,7 @@ describeOnStores("hedgerow lock without protections", (kind) => {
         const { pid } = await first.held();
         second.signal("SIGSTOP");
         const next = lock(third, HOLD, ...ENDING_LEASE);
-        const taken = await next.heldOrNull(kind.takeOverWaitMs);
+        const taken = await next.heldOrNull(kind.takeoverWaitMs);
         second.signal("SIGCONT");
         await until("the node answers", () => second.status());
         const both = taken !== null && isAlive(pid) && isAlive(taken.pid);

@@ -199,7 +199,7 @@ describeTimed("callers with the default timeouts", () => {
 });
 
 async function callWithoutLeader(): Promise<void> {
-  // The default timeouts outlast a fail-over at the default lease by only 3 s.
+  // The default timeouts outlast a failover at the default lease by only 3 s.
   await using cluster = await Cluster.start({ lease: TIMED ? "" : "3s" });
   const [leader, other] = await cluster.leaderAndFollowers();
   const options: HedgerowOptions = {

@@ -87,7 +87,7 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   let token = Infinity;
   while (
     performance.now() - stoppedAt <
-    (token === Infinity ? kind.takeOverWaitMs : 2 * LEASE_MS)
+    (token === Infinity ? kind.takeoverWaitMs : 2 * LEASE_MS)
   ) {
     const status = await witness.status();
     if (status?.leader !== undefined && status.leader !== former.address)

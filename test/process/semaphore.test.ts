@@ -139,7 +139,7 @@ describeOnStores("semaphores", (kind) => {
         expect(first.stderr).toMatch(
           /^hedgerow semaphore acquire: .*: lost, SIGTERM to the command \(\w+\)\n$/,
         );
-        const taken = await next.heldOrNull(kind.takeOverWaitMs);
+        const taken = await next.heldOrNull(kind.takeoverWaitMs);
         const handOver = sinceLoss.read();
         if (taken === null) requireLockedStore(second);
         second.signal("SIGCONT");

@@ -47,7 +47,7 @@ export interface StoreKind {
    */
   readonly pauseAttempts: number;
   /** Milliseconds after which such an attempt ends without a takeover. */
-  readonly takeOverWaitMs: number;
+  readonly takeoverWaitMs: number;
 }
 
 export const SQLITE: StoreKind = {
@@ -64,7 +64,7 @@ export const SQLITE: StoreKind = {
   clusterSizes: [3],
   pauseMs: 60,
   pauseAttempts: 10,
-  takeOverWaitMs: 20_000,
+  takeoverWaitMs: 20_000,
 };
 
 /** The reason for which an attempt to suspend a node is repeated. */
@@ -110,7 +110,7 @@ export const SPANNER: StoreKind = {
   clusterSizes: [3, 4],
   pauseMs: 250,
   pauseAttempts: 1,
-  takeOverWaitMs: 60_000,
+  takeoverWaitMs: 60_000,
 };
 
 /** `hosts`: each `host:port`, with commas between them. */
@@ -143,7 +143,7 @@ export const POSTGRES: StoreKind = {
   clusterSizes: [3],
   pauseMs: 60,
   pauseAttempts: 1,
-  takeOverWaitMs: 60_000,
+  takeoverWaitMs: 60_000,
 };
 
 /** Runs the tests on each store. CI has only PostgreSQL, the store of most users. */

@@ -75,9 +75,9 @@ function one(seed: number): number {
   const second = runSeedTask(task);
   for (const line of first.lines) console.log(line);
   for (const violation of first.violations) console.log(`  ${violation}`);
-  const { traceHash, events, takeOvers, acknowledged, simulatedMs } = first;
+  const { traceHash, events, takeovers, acknowledged, simulatedMs } = first;
   const hours = (simulatedMs / 3.6e6).toFixed(3);
-  console.log(`seed ${seed}: ${hours} cluster-hours, ${events} events, ${takeOvers} take-overs`);
+  console.log(`seed ${seed}: ${hours} cluster-hours, ${events} events, ${takeovers} takeovers`);
   console.log(`${acknowledged} puts acknowledged, ${first.violations.length} violations`);
   console.log(`trace ${traceHash}, replayed ${second.traceHash}`);
   return first.violations.length > 0 || traceHash !== second.traceHash ? 1 : 0;
@@ -89,7 +89,7 @@ async function many(): Promise<number> {
   const from = numberOf("from");
   const untilMs = flags.minutes === undefined ? Infinity : numberOf("minutes") * 60_000;
   const last = flags.minutes === undefined ? from + numberOf("seeds", 1) : Infinity;
-  const total = { seeds: 0, failed: 0, simulatedMs: 0, calls: 0, faults: 0, takeOvers: 0 };
+  const total = { seeds: 0, failed: 0, simulatedMs: 0, calls: 0, faults: 0, takeovers: 0 };
   let next = from;
   const nextTask = () =>
     next < last && performance.now() - startedAt < untilMs ? taskOf(next++) : undefined;
@@ -97,7 +97,7 @@ async function many(): Promise<number> {
     const { violations } = result;
     total.seeds++;
     total.simulatedMs += result.simulatedMs;
-    total.takeOvers += result.takeOvers;
+    total.takeovers += result.takeovers;
     total.calls += result.acknowledged + result.refused + result.gets;
     total.faults += [...result.faults.values()].reduce((sum, count) => sum + count, 0);
     if (violations.length === 0) return;
@@ -109,9 +109,7 @@ async function many(): Promise<number> {
   await Promise.all(Array.from({ length: cores }, () => runOnCore(nextTask, ended)));
   const seconds = ((performance.now() - startedAt) / 1e3).toFixed(1);
   const hours = (total.simulatedMs / 3.6e6).toFixed(1);
-  console.log(
-    `${total.faults} faults, ${total.takeOvers} take-overs, ${total.calls} puts and gets`,
-  );
+  console.log(`${total.faults} faults, ${total.takeovers} takeovers, ${total.calls} puts and gets`);
   console.log(
     `${total.seeds} seeds, ${hours} cluster-hours in ${seconds} s on ${cores} cores, ${total.failed} with violations`,
   );

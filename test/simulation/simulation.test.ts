@@ -27,7 +27,7 @@ test("ten runs break no promise, and cover changes of leader, acknowledged, reje
   expect(Math.min(...runs.map((run) => run.permitsTaken))).toBeGreaterThan(20);
   expect(Math.min(...runs.map((run) => run.gets))).toBeGreaterThan(10);
   expect(runs.reduce((sum, run) => sum + run.unknown, 0)).toBeGreaterThan(20);
-  expect(runs.reduce((sum, run) => sum + run.takeOvers, 0)).toBeGreaterThan(20);
+  expect(runs.reduce((sum, run) => sum + run.takeovers, 0)).toBeGreaterThan(20);
   const seen = new Set(runs.flatMap((run) => [...run.faults.keys()]));
   expect(FAULT_KINDS.filter((kind) => !seen.has(kind))).toEqual([]);
   const keyCounts = Map.groupBy(

@@ -38,7 +38,7 @@ export class NodeEvents {
   }
 }
 
-interface TakeOver {
+interface Takeover {
   /** Number of the new leader. */
   readonly node: number;
   /** Milliseconds since the problem of the former leader began. */
@@ -60,7 +60,7 @@ export class LeaderTracker {
     rows: readonly NodeRow[],
     now: number,
     failingSince: (node: number) => number | null,
-  ): TakeOver | null {
+  ): Takeover | null {
     const before = this.#leader;
     // A leader that was cut off may still believe in its lease. The newest leader has the highest fencing token.
     const [leading] = rows
@@ -97,7 +97,7 @@ const SECOND_SERVICE_WARNING = /^\S+ WARN +(.* with --lock-name.*)$/;
 export class EventReporter {
   readonly #changes = new NodeEvents();
   readonly #leadership = new LeaderTracker();
-  /** Checks the puts after a take-over; null: `dev` writes nothing. */
+  /** Checks the puts after a takeover; null: `dev` writes nothing. */
   puts: PutCheck | null = null;
   /** The latest events, newest first. */
   latest: readonly ReportedEvent[] = [];
@@ -132,8 +132,8 @@ export class EventReporter {
     for (const change of this.#changes.observe(rows)) report(change);
     const failingSince = (number: number) =>
       this.nodes.find(({ planned }) => planned.number === number)?.failingSince ?? null;
-    const takeOver = this.#leadership.observe(rows, this.clock.now(), failingSince);
-    if (takeOver !== null) void this.#reportTakeOver(takeOver);
+    const takeover = this.#leadership.observe(rows, this.clock.now(), failingSince);
+    if (takeover !== null) void this.#reportTakeover(takeover);
   }
 
   /** Keeps the event for the dashboard. Returns its time. */
@@ -143,7 +143,7 @@ export class EventReporter {
     return at;
   }
 
-  async #reportTakeOver({ node, afterMs }: TakeOver): Promise<void> {
+  async #reportTakeover({ node, afterMs }: Takeover): Promise<void> {
     const event = `node ${node} took over after ${(afterMs / 1e3).toFixed(1)} s`;
     if (this.puts === null) return this.report(event);
     try {

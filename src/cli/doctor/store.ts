@@ -108,14 +108,14 @@ async function checkSilentHolder(
   clock: Clock,
 ): Promise<Finding> {
   const { writer, heartbeatId } = holder;
-  const { renewEveryMs, takeOverAgeMs } = leaseTiming(leaseOf(holder, target));
+  const { renewEveryMs, takeoverAgeMs } = leaseTiming(leaseOf(holder, target));
   await sleep(clock, 1.5 * renewEveryMs);
   const now = await liveHolder(store, target);
   if (now !== null && now.heartbeatId !== heartbeatId) {
     const fix = "open its peer port to this machine, or run doctor where a node runs";
     return failed("lease", `${writer} renews it, but accepts no connections from here`, fix);
   }
-  const leftMs = now === null ? 0 : takeOverAgeMs - (now.ageMs ?? 0);
+  const leftMs = now === null ? 0 : takeoverAgeMs - (now.ageMs ?? 0);
   const end = leftMs === 0 ? "now" : `in ${(leftMs / 1e3).toFixed(1)} s`;
   const problem = `${writer} held it, no longer renews it, and accepts no connections`;
   return failed("lease", problem, `wait: another node may take over ${end}`);
@@ -139,7 +139,7 @@ async function liveHolder(
 ): Promise<LockRow | null> {
   const row = await store.lock.read(lockRowName(lockName), { timeoutMs: PING_TIMEOUT_MS });
   if (row === null || row.ageMs === null) return null;
-  return row.ageMs < leaseTiming(leaseOf(row, { leaseMs })).takeOverAgeMs ? row : null;
+  return row.ageMs < leaseTiming(leaseOf(row, { leaseMs })).takeoverAgeMs ? row : null;
 }
 
 function leaseOf(holder: LockRow, { leaseMs }: Pick<StoreTarget, "leaseMs">): number {
@@ -155,7 +155,7 @@ function checkLease(holder: LockRow, leaseMs: number | null): Finding[] {
   const theirs = durationText(holder.leaseMs);
   if (leaseMs === null || holder.leaseMs === leaseMs) {
     // A crashed leader still counts as leader until then.
-    const leftMs = leaseTiming(holder.leaseMs).takeOverAgeMs - (holder.ageMs ?? 0);
+    const leftMs = leaseTiming(holder.leaseMs).takeoverAgeMs - (holder.ageMs ?? 0);
     const end = `ends in ${(leftMs / 1e3).toFixed(1)} s unless renewed`;
     return [passed("lease", `${theirs}, as ${holder.writer} has it; ${end}`)];
   }

@@ -13,7 +13,7 @@ import { runJson, runsTable } from "./run-output.ts";
 const POLL_EVERY_MS = 500;
 const CLAIMS_TIMEOUT_MS = 1_000;
 /** Milliseconds in which another process may take the lock of a crashed attempt, and record its outcome. */
-const TAKE_OVER_MS = 3_000;
+const TAKEOVER_MS = 3_000;
 
 export default command({
   operands: { NAME: "name of the schedule" },
@@ -34,7 +34,7 @@ export default command({
     const { clock } = context.runtime;
     let freeSince: number | null = null;
     while (config.wait && run.outcome === "") {
-      if (freeSince !== null && clock.now() - freeSince > TAKE_OVER_MS) throw abandonedError(run);
+      if (freeSince !== null && clock.now() - freeSince > TAKEOVER_MS) throw abandonedError(run);
       await sleep(clock, POLL_EVERY_MS, context.stop);
       const isFree = await withClient(context, config, (client) => isLockFree(client, name));
       freeSince = isFree ? (freeSince ?? clock.now()) : null;

@@ -119,7 +119,7 @@ export class LeaseRenewer {
     this.#renewAt = this.options.clock.now() + this.#intervalMs;
   }
 
-  /** Renews early: a permit's remaining lease must cover a leader's fail-over and a proxy's health checks after it. */
+  /** Renews early: a permit's remaining lease must cover a leader's failover and a proxy's health checks after it. */
   get #intervalMs(): number {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
   }

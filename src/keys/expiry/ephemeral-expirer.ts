@@ -1,4 +1,4 @@
-import { contendFrom, type Contending, decideTakeOver } from "../../lease/lease-state.ts";
+import { contendFrom, type Contending, decideTakeover } from "../../lease/lease-state.ts";
 import { holderOf } from "../../lease/lock-holder.ts";
 import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
 import { leaseTiming } from "../../lease/timing.ts";
@@ -9,8 +9,8 @@ import { DueScan } from "./due-reader.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** The leader contends with the shortest lease, so the holder's lease decides when the take-over is allowed. */
-const TAKE_OVER = leaseTiming(1_000, OLDER_RELEASE_LEASE_MS);
+/** The leader contends with the shortest lease, so the holder's lease decides when the takeover is allowed. */
+const TAKEOVER = leaseTiming(1_000, OLDER_RELEASE_LEASE_MS);
 /** Maximum milliseconds between two reads of a lock, for releases that nobody reports. */
 const READ_EVERY_MS = 5_000;
 /** Maximum locks that one step reads. */
@@ -127,7 +127,7 @@ export class EphemeralExpirer {
     }
     const row = await options.locks.read(name);
     if (!namesHolder(row, token)) return true;
-    const { state, attempt } = decideTakeOver(lock.contender, row, clock.now(), TAKE_OVER);
+    const { state, attempt } = decideTakeover(lock.contender, row, clock.now(), TAKEOVER);
     lock.contender = state;
     lock.readAt = Math.min(
       lock.readAt,
@@ -136,10 +136,10 @@ export class EphemeralExpirer {
     if (attempt === null) return false;
     // Nobody renews a revoked row.
     if (row.token !== token) return true;
-    // Without the take-over a late renewal could keep the lock, whose keys were already purged.
-    const leaseMs = row.leaseMs ?? TAKE_OVER.assumedLeaseMs;
-    const takeOver = { name, writer: options.self, leaseMs, ...attempt, releases: true };
-    const result = await options.locks.acquire(takeOver);
+    // Without the takeover a late renewal could keep the lock, whose keys were already purged.
+    const leaseMs = row.leaseMs ?? TAKEOVER.assumedLeaseMs;
+    const takeover = { name, writer: options.self, leaseMs, ...attempt, releases: true };
+    const result = await options.locks.acquire(takeover);
     return result.kind === "acquired" || !namesHolder(result.row, token);
   }
 

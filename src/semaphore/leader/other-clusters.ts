@@ -72,7 +72,7 @@ export class OtherClusters {
     const state = this.#record(cluster, row);
     const leaseMs = row?.leaseMs ?? OLDER_RELEASE_LEASE_MS;
     // The last leader may have led for one lease after its last heartbeat, and renewed permits until then.
-    const endsAfterMs = leaseTiming(leaseMs).takeOverAgeMs + permitTiming(leaseMs).revokeAfterMs;
+    const endsAfterMs = leaseTiming(leaseMs).takeoverAgeMs + permitTiming(leaseMs).revokeAfterMs;
     state.hasEnded = sentAt - state.since >= endsAfterMs;
   }
 

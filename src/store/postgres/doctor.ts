@@ -104,7 +104,7 @@ async function describeServer(lane: ConnectionLane): Promise<Finding[]> {
   const [row] = await lane.read("look at the server", CALL, text);
   const replicas = row?.has_replicas
     ? "commits wait for synchronous ones"
-    : "warning: cannot confirm synchronous ones: without them a fail-over may lose the latest writes";
+    : "warning: cannot confirm synchronous ones: without them a failover may lose the latest writes";
   const pooler = passed("pooler", "statements pass a pooler, so they are not prepared by name");
   return [...(row?.is_pooled ? [pooler] : []), passed("replicas", replicas)];
 }

@@ -7,7 +7,7 @@ import { isLockTimeout, isUntranslatable } from "./errors.ts";
 import type { Tables } from "./schema/tables.ts";
 import { MICROS, TIMELINE } from "./sql.ts";
 
-/** With two pending statements, a silent connection does not delay the next take-over. */
+/** With two pending statements, a silent connection does not delay the next takeover. */
 const LIMITS = { pending: 2, size: 500 };
 /** Maximum milliseconds for which a statement waits for another transaction that inserts one of its names. */
 const LOCK_WAIT_MS = 20;
@@ -79,7 +79,7 @@ export class FreeLockWriter {
       calls.map(({ contender }) => contender.name),
       calls.map(({ contender }) => Math.round(contender.leaseMs)),
       calls.map(({ contender }) => contender.writer),
-      calls.map(({ contender }) => contender.takeOverId ?? 1),
+      calls.map(({ contender }) => contender.takeoverId ?? 1),
     ];
     try {
       const taken = await this.writer.writeOnce<Taken>(
@@ -92,7 +92,7 @@ export class FreeLockWriter {
       const tokens = new Map(taken.map(({ name, token }) => [name, Number(token)]));
       for (const { contender, resolve } of calls) resolve(tokens.get(contender.name) ?? null);
     } catch (error) {
-      // One name is at fault. Each caller continues with a take-over of its own, which waits or fails alone.
+      // One name is at fault. Each caller continues with a takeover of its own, which waits or fails alone.
       const isOfOneName = isLockTimeout(error) || isUntranslatable(error);
       for (const { resolve, reject } of calls) {
         if (isOfOneName) resolve(null);

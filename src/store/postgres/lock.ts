@@ -1,8 +1,8 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
 import { timeLeft } from "../calls.ts";
-import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts";
+import { checkClaim, checkContender, checkTakeover } from "../argument-checks.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX, isUsersRow } from "../reserved-names.ts";
-import type { LockRow, LockStore, TakeOver } from "../ports.ts";
+import type { LockRow, LockStore, Takeover } from "../ports.ts";
 import { validLease, validToken } from "../store-rules.ts";
 import type { Value } from "./connection/connection.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
@@ -42,7 +42,7 @@ const OLDER_EXPIRY_LEASE_MS = 1_000;
 export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: Tables): LockStore {
   const table = tables.lock;
   const last = tables.lastTokens;
-  // After a promotion, an asynchronous replica may lack the last take-over of a released lock.
+  // After a promotion, an asynchronous replica may lack the last takeover of a released lock.
   const isReleased = `heartbeat = 0 AND timeline = ${TIMELINE}`;
   const isUsers = `(NOT starts_with(name, '${OWN_ROW_PREFIX}') OR starts_with(name, '${ESCAPED_ROW_PREFIX}'))`;
   const columns = `SELECT name, token, heartbeat, lease_ms, writer, ${TIMELINE} AS timeline, ${isReleased} AS released,
@@ -68,16 +68,16 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     return {
       ...lock,
       ageMs,
-      ...(row.is_current === true && { takeOverId: Number(row.heartbeat) }),
+      ...(row.is_current === true && { takeoverId: Number(row.heartbeat) }),
     };
   }
 
   /** The statement and its values. */
-  function takeOverStatement(takeOver: TakeOver): [text: string, values: Value[]] {
-    const { name, writer, expectedToken, minAgeMs, watchedHeartbeatId, minToken = 0 } = takeOver;
+  function takeoverStatement(takeover: Takeover): [text: string, values: Value[]] {
+    const { name, writer, expectedToken, minAgeMs, watchedHeartbeatId, minToken = 0 } = takeover;
     // A heartbeat only has to change with each renewal, so it may start at any number.
-    const firstHeartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? null);
-    const values = [name, Math.round(takeOver.leaseMs), writer, firstHeartbeat];
+    const firstHeartbeat = takeover.releases === true ? 0 : (takeover.takeoverId ?? null);
+    const values = [name, Math.round(takeover.leaseMs), writer, firstHeartbeat];
     if (expectedToken === null) {
       // Returns no row if the lock's row exists.
       const text = `WITH before AS (SELECT max(token) AS token FROM ${last} WHERE name IN ('', $1)),
@@ -152,13 +152,13 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
       };
     },
 
-    async acquire(takeOver, options = {}) {
-      checkTakeOver(takeOver);
-      const writer = writerOf(takeOver.name);
+    async acquire(takeover, options = {}) {
+      checkTakeover(takeover);
+      const writer = writerOf(takeover.name);
       const rest = timeLeft(writer.runtime.clock, options);
-      const [taken] = await writer.write("take the lock", options, ...takeOverStatement(takeOver));
+      const [taken] = await writer.write("take the lock", options, ...takeoverStatement(takeover));
       if (taken !== undefined) return { kind: "acquired", token: Number(taken.token) };
-      return { kind: "refused", row: await locks.read(takeOver.name, rest()) };
+      return { kind: "refused", row: await locks.read(takeover.name, rest()) };
     },
 
     async acquireFree(contender, options = {}) {

@@ -19,7 +19,7 @@ export const DURABLE = `CASE WHEN current_setting('synchronous_commit') IN ('on'
   ELSE set_config('synchronous_commit', 'on', true) = 'on' END`;
 
 /**
- * The table `fence`: one row if the lock $1 has the token $2, or if there is no fence. Its row lock blocks take-overs
+ * The table `fence`: one row if the lock $1 has the token $2, or if there is no fence. Its row lock blocks takeovers
  * until the write is committed, but not renewals. `guard`: the statement's `writeGuard`.
  */
 export function fenceTable(tables: Tables, isFenced: boolean, guard: string): string {

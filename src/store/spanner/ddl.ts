@@ -19,7 +19,7 @@ export interface Table {
   readonly flag: string;
   readonly columns: readonly Column[];
   readonly primaryKey: readonly string[];
-  /** Whether some rows have only their key columns, such as markers of take-overs. */
+  /** Whether some rows have only their key columns, such as markers of takeovers. */
   readonly hasBareRows: boolean;
 }
 

@@ -19,10 +19,10 @@ export type LockColumns = readonly [
   tokenAgeMicros: string | null,
 ];
 
-/** Maximum number of markers to delete in one take-over. */
+/** Maximum number of markers to delete in one takeover. */
 const MAX_DELETED = 1_000;
 
-/** Text with the new holder's lease, which a take-over writes into its marker's `writer`. */
+/** Text with the new holder's lease, which a takeover writes into its marker's `writer`. */
 export function leaseNote(leaseMs: number): string {
   return `lease=${Math.round(leaseMs)}`;
 }
@@ -38,7 +38,7 @@ export function markerName(row: string, tokenMicros: number | null): string {
 }
 
 /**
- * Name of the row with the time of Hedgerow's last take-over of a leader's lock; null for other locks. The marker has
+ * Name of the row with the time of Hedgerow's last takeover of a leader's lock; null for other locks. The marker has
  * that time, too, but each heartbeat of a Go process deletes it.
  */
 export function termRowName(row: string): string | null {
@@ -67,7 +67,7 @@ function locksAmong(
 ): ListedLock[] {
   const names = new Set(rows.map(([name]) => name));
   const leases = leasesOf(rows);
-  // Take-overs of all releases write their token as the heartbeat of a row without a token. Go's do not.
+  // Takeovers of all releases write their token as the heartbeat of a row without a token. Go's do not.
   const ownTokens = new Set(
     rows.map(([, token, heartbeat]) => (token === null ? heartbeat : null)),
   );
@@ -87,7 +87,7 @@ function locksAmong(
 }
 
 /**
- * Leases in milliseconds, by the token and name of the lock. A take-over writes its commit time both as the lock's
+ * Leases in milliseconds, by the token and name of the lock. A takeover writes its commit time both as the lock's
  * token and as the heartbeat of the marker that has the lease.
  */
 function leasesOf(rows: readonly LockColumns[]): ReadonlyMap<string, number> {
@@ -109,9 +109,9 @@ function ageMs(heartbeatMicros: number | null, ageMicros: string | null): number
 }
 
 /**
- * Markers that a take-over deletes. They are at least two leases old, so contenders that might insert the same have
+ * Markers that a takeover deletes. They are at least two leases old, so contenders that might insert the same have
  * given up. Hedgerow's markers have a heartbeat that shows their age. Those of Go's hedge have none, but are older than
- * the row's current token. `keep`: the marker that the take-over itself writes.
+ * the row's current token. `keep`: the marker that the takeover itself writes.
  */
 export function oldMarkers(
   name: string,

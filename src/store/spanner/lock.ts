@@ -1,8 +1,8 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkClaim, checkTakeover } from "../argument-checks.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX } from "../reserved-names.ts";
-import type { Fence, LockStore, TakeOverResult } from "../ports.ts";
+import type { Fence, LockStore, TakeoverResult } from "../ports.ts";
 import { mayTakeOver, validToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import {
@@ -112,16 +112,16 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
       return { locks, next: locks[limit - 1]?.name ?? null };
     },
 
-    async acquire(takeOver, options = {}) {
-      checkTakeOver(takeOver);
-      const { name, writer, leaseMs, expectedToken, releases = false } = takeOver;
+    async acquire(takeover, options = {}) {
+      checkTakeover(takeover);
+      const { name, writer, leaseMs, expectedToken, releases = false } = takeover;
       const marker = markerName(name, expectedToken);
       const term = termRowName(name);
       const what = "take the lock";
-      return connection.readWrite<TakeOverResult>(what, options, async (transaction) => {
+      return connection.readWrite<TakeoverResult>(what, options, async (transaction) => {
         const rows = await transaction.query<LockColumns>(findLock(name));
         const row = lockRow(name, rows);
-        if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
+        if (!mayTakeOver(row, takeover)) return { kind: "refused", row };
         const heartbeat = COMMIT_TIMESTAMP;
         const held = { name, heartbeat, token: COMMIT_TIMESTAMP, writer };
         transaction.write(

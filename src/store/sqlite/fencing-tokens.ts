@@ -5,7 +5,7 @@ import { rising } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { META_TABLE } from "./schema.ts";
 
-/** Microseconds by which the bound is ahead of a token. So at most one take-over in this time waits for the disk. */
+/** Microseconds by which the bound is ahead of a token. So at most one takeover in this time waits for the disk. */
 const AHEAD_MICROS = 10_000_000;
 const LAST = "last_token";
 const BOUND = "token_bound/";

@@ -1,5 +1,5 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
-import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts";
+import { checkClaim, checkContender, checkTakeover } from "../argument-checks.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX } from "../reserved-names.ts";
 import type {
   LockContender,
@@ -7,8 +7,8 @@ import type {
   ListedLock,
   LockRow,
   LockStore,
-  TakeOver,
-  TakeOverResult,
+  Takeover,
+  TakeoverResult,
 } from "../ports.ts";
 import { mayTakeOver, validAge, validLease, validToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
@@ -31,7 +31,7 @@ const RELEASED = 0;
 export const LAST_CHARACTER = "\u{10FFFF}";
 
 /**
- * Take-overs, renewals and releases are not synced to the disk. All holders and contenders run on one machine, so after
+ * Takeovers, renewals and releases are not synced to the disk. All holders and contenders run on one machine, so after
  * a power failure it does not matter which of them held what. Only tokens must survive (fencing-tokens.ts).
  */
 export function sqliteLocks(connection: Connection, lockTable: string): LockStore {
@@ -99,20 +99,20 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     return row === null ? null : lockRow(row);
   }
 
-  /** Returns null if the take-over must be durable, see FencingTokens. */
-  function acquire(takeOver: TakeOver, durable: boolean): TakeOverResult | null {
-    const { name, writer, leaseMs } = takeOver;
+  /** Returns null if the takeover must be durable, see FencingTokens. */
+  function acquire(takeover: Takeover, durable: boolean): TakeoverResult | null {
+    const { name, writer, leaseMs } = takeover;
     const row = read(name);
-    if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
+    if (!mayTakeOver(row, takeover)) return { kind: "refused", row };
     const token = tokens.next(row?.token ?? 0, durable);
     if (token === null) return null;
-    const heartbeat = takeOver.releases === true ? RELEASED : nowMicros();
+    const heartbeat = takeover.releases === true ? RELEASED : nowMicros();
     take.run(name, heartbeat, clock.bootId, token, writer, Math.round(leaseMs));
     return { kind: "acquired", token };
   }
 
-  /** Returns null if the take-over must be durable. */
-  function acquireFree(contender: LockContender, durable: boolean): TakeOverResult | null {
+  /** Returns null if the takeover must be durable. */
+  function acquireFree(contender: LockContender, durable: boolean): TakeoverResult | null {
     const expectedToken = read(contender.name)?.token ?? null;
     return acquire({ ...contender, expectedToken, minAgeMs: Infinity }, durable);
   }
@@ -143,9 +143,9 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
       return { locks, next: rows[limit - 1]?.name ?? null };
     },
 
-    async acquire(takeOver, options = {}) {
-      checkTakeOver(takeOver);
-      return tokens.write("take the lock", options, (durable) => acquire(takeOver, durable));
+    async acquire(takeover, options = {}) {
+      checkTakeover(takeover);
+      return tokens.write("take the lock", options, (durable) => acquire(takeover, durable));
     },
 
     async acquireFree(contender, options = {}) {

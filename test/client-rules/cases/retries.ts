@@ -162,7 +162,7 @@ const ADDRESSES: readonly Case[] = [
     ],
   },
   {
-    name: "after a fail-over, later calls stay at the new address",
+    name: "after a failover, later calls stay at the new address",
     client: { addresses: 2 },
     steps: [
       { call: "send" },

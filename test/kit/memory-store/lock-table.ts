@@ -12,8 +12,8 @@ import type {
   Fence,
   ListedLock,
   LockRow,
-  TakeOver,
-  TakeOverResult,
+  Takeover,
+  TakeoverResult,
 } from "../../../src/store/ports.ts";
 
 /** Columns of a lock's row, or of a marker's, which has only a name and an optional heartbeat. */
@@ -91,17 +91,17 @@ export class LockTable {
   }
 
   /** Makes the contender the holder, with a token greater than all earlier ones. */
-  acquire(takeOver: TakeOver): TakeOverResult {
-    const { name, writer, leaseMs, expectedToken } = takeOver;
+  acquire(takeover: Takeover): TakeoverResult {
+    const { name, writer, leaseMs, expectedToken } = takeover;
     const row = this.read(name);
-    if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
+    if (!mayTakeOver(row, takeover)) return { kind: "refused", row };
     this.#deleteOldMarkers(name, 2 * leaseMs);
     this.#lastCommit = Math.max(this.#lastCommit, row?.token ?? 0);
     const token = this.commitMicros();
     const heartbeat = this.clock.now();
     this.rows.set(markerName(name, expectedToken), { ...BARE_ROW, heartbeat });
     this.rows.set(name, { token, writer, heartbeat, leaseMs });
-    if (takeOver.releases === true) this.beat(name, token, "release");
+    if (takeover.releases === true) this.beat(name, token, "release");
     return { kind: "acquired", token };
   }
 

@@ -5,7 +5,7 @@ import {
   checkClaim,
   checkSetting,
   checkContender,
-  checkTakeOver,
+  checkTakeover,
 } from "../../../src/store/argument-checks.ts";
 import { checkLockRow, settingRow } from "../../../src/store/reserved-names.ts";
 import { checkName } from "../../../src/limits.ts";
@@ -86,10 +86,10 @@ function memoryLocks(run: Run): LockStore {
         const later = locks.unreleased().filter(({ name }) => name > (after ?? ""));
         return { locks: later.slice(0, limit), next: later[limit - 1]?.name ?? null };
       }),
-    acquire: (takeOver, options = {}) =>
+    acquire: (takeover, options = {}) =>
       run("take the lock", options, ({ locks }) => {
-        checkTakeOver(takeOver);
-        return locks.acquire(takeOver);
+        checkTakeover(takeover);
+        return locks.acquire(takeover);
       }),
     acquireFree: (contender, options = {}) =>
       run("take the lock", options, ({ locks }) => {

@@ -67,7 +67,7 @@ export class PgBouncer implements AsyncDisposable {
     return `postgres://postgres@${this.host}/postgres`;
   }
 
-  /** Sends further transactions to another server, as after a fail-over. The clients' connections stay open. */
+  /** Sends further transactions to another server, as after a failover. The clients' connections stay open. */
   switchTo(server: PostgresServer): void {
     writeDatabases(this.folder, server);
     this.child.kill("SIGHUP");

@@ -28,7 +28,7 @@ export interface GoContenderOptions {
 }
 
 export class GoContender {
-  /** Token of the last take-over, in Go's time format; empty before the first one. */
+  /** Token of the last takeover, in Go's time format; empty before the first one. */
   token = "";
 
   constructor(

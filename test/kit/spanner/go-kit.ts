@@ -8,7 +8,7 @@ import type { Sql } from "./sql.ts";
 
 /** The lock that both systems contend for. */
 export const NAME = "hedge/spindle/lockname/demo";
-/** The row with the time of Hedgerow's last take-over of that lock. */
+/** The row with the time of Hedgerow's last takeover of that lock. */
 export const TERM = "hedge/spindle/term/demo";
 export const GO_ID = "10.0.0.8:8080";
 export const OUR_ID = WRITER;
@@ -29,7 +29,7 @@ export function ago(ms: number): { readonly timestamp: string } {
   return { timestamp: new Date(Date.now() - ms).toISOString() };
 }
 
-/** Inserts the row of a Go leader with these ages of its last renewal and of its take-over. */
+/** Inserts the row of a Go leader with these ages of its last renewal and of its takeover. */
 export async function insertGoRow(
   sql: Sql,
   ageMs: number,

@@ -39,7 +39,7 @@ async function stopHolder(kind: StoreKind): Promise<string[] | null> {
   holders.begin([leader, other]);
   await until("they write", () => holders.guardedWrites > 10, WAIT_MS);
   victim.signal("SIGSTOP");
-  const givenOn = await holders.given(all, kind.takeOverWaitMs).then(
+  const givenOn = await holders.given(all, kind.takeoverWaitMs).then(
     () => true,
     () => false,
   );

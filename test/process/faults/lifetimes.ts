@@ -19,7 +19,7 @@ export interface LifetimesOptions {
   readonly goneWithinMs: number;
 }
 
-/** The longest lifetime outlasts a fail-over. A leader that missed a report looks for due keys every 20 s. */
+/** The longest lifetime outlasts a failover. A leader that missed a report looks for due keys every 20 s. */
 const DEFAULTS: LifetimesOptions = {
   durationsMs: [1_000, 2_000, 6_000],
   overdueMs: 3_000,

@@ -81,7 +81,7 @@ export function runAttachSeed(seed: number, options: AttachRunOptions = {}) {
     replies: messages.replies,
     gains: grants.gains,
     crashLoops: progress.crashLoops,
-    takeOvers: observer.tokens.length,
+    takeovers: observer.tokens.length,
   };
 }
 

@@ -114,7 +114,7 @@ test("a standby with other handlers causes one warning", () => {
   expect(warnings).toEqual([expect.stringContaining("other handlers for keys")]);
 });
 
-function expectTakeOver(leaseMs: number): void {
+function expectTakeover(leaseMs: number): void {
   const story = new AttachStory({ leaseMs });
   const process = story.attachAll();
   process.machine.kill();
@@ -125,7 +125,7 @@ function expectTakeOver(leaseMs: number): void {
 
 test.each([2_000, 5_000])(
   "after a kill of a process, others serve within two leases of %d ms",
-  (leaseMs) => expectTakeOver(leaseMs),
+  (leaseMs) => expectTakeover(leaseMs),
 );
 
 test("control: if an attachment expires only after three leases, others serve too late", () => {
@@ -137,7 +137,7 @@ test("control: if an attachment expires only after three leases, others serve to
     Object.assign(Reflect.get(this, "options"), { leaseMs: 3 * this.leaseMs });
     return add.call(this, process);
   });
-  expect(() => expectTakeOver(LEASE_MS)).toThrow("served only after");
+  expect(() => expectTakeover(LEASE_MS)).toThrow("served only after");
 });
 
 test("without any process, one node leads in one term, and no node owns keys", () => {

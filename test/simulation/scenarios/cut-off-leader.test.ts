@@ -28,11 +28,11 @@ test("a leader that no other node reaches yields: messages of the others arrive 
   expect(error).toBeNull();
   expect(tookMs).toBeLessThan(3 * LEASE_MS);
   // The former leader does not take over again, and follows once it is reachable.
-  const takeOvers = story.observer.tokens.length;
+  const takeovers = story.observer.tokens.length;
   story.pass(10 * LEASE_MS);
   story.cluster.network.healAll();
   expect(story.settledLeader()).not.toBe(former);
-  expect(story.observer.tokens.length).toBe(takeOvers);
+  expect(story.observer.tokens.length).toBe(takeovers);
 });
 
 test.each(Array.from({ length: 20 }, (_, n) => n))(
@@ -65,9 +65,9 @@ test("no node asks a leader to yield after a crash or a short partition", () => 
   const names = new Set<string>();
   const store = changedStore({
     lock: (real) => ({
-      acquire: (takeOver, options) => {
-        names.add(takeOver.name);
-        return real.acquire(takeOver, options);
+      acquire: (takeover, options) => {
+        names.add(takeover.name);
+        return real.acquire(takeover, options);
       },
     }),
   });

@@ -15,7 +15,7 @@ import { LEASE_MS } from "./world.ts";
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const ephemeral = { ephemeral: true };
-const { takeOverAgeMs } = leaseTiming(LEASE_MS);
+const { takeoverAgeMs } = leaseTiming(LEASE_MS);
 /** Maximum time from a release to the tombstones. */
 const AT_ONCE_MS = 200;
 
@@ -61,18 +61,18 @@ test.each([false, true])(
     story.pass(10_000);
     story.cluster.crash(pod);
     // On PostgreSQL a heartbeat's age counts from the leader's first read of it.
-    const tookMs = story.untilPurged((postgres ? 2 : 1) * takeOverAgeMs + AT_ONCE_MS);
+    const tookMs = story.untilPurged((postgres ? 2 : 1) * takeoverAgeMs + AT_ONCE_MS);
     expect(tookMs).toBeGreaterThan(LEASE_MS * 0.66);
     expect(heldLocks()).toEqual([]);
   },
 );
 
-test("a fail-over leaves the keys of living nodes, and purges those of the crashed leader", () => {
+test("a failover leaves the keys of living nodes, and purges those of the crashed leader", () => {
   const [leader, pod] = start();
   story.put(leader, "key", "up", ephemeral);
   story.put(pod, "pod", "up", ephemeral);
   story.failOver();
-  story.untilPurged(takeOverAgeMs);
+  story.untilPurged(takeoverAgeMs);
   story.pass(MINUTE_MS / 2);
   expect(story.history("pod")).toEqual(["up"]);
 });
@@ -206,7 +206,7 @@ test("a node that lives on after a long pause is told, and its keys do not retur
   const [, pod] = start({ onEphemeralLost: () => calls++ });
   story.put(pod, "key", "up", ephemeral);
   story.cluster.pause(pod);
-  story.untilPurged(takeOverAgeMs + AT_ONCE_MS);
+  story.untilPurged(takeoverAgeMs + AT_ONCE_MS);
   story.cluster.resume(pod);
   story.pass(20_000);
   expect([calls, story.history()]).toEqual([1, ["up", "purged"]]);

@@ -113,7 +113,7 @@ test("a next leader erases what its predecessor purged, a minute after it learne
   const purgedAt = story.now;
   story.failOver();
   expectErasureIn(MINUTE_MS + 50, ["purged"]);
-  // The hour counts from the purge, or frequent fail-overs would keep the key for ever.
+  // The hour counts from the purge, or frequent failovers would keep the key for ever.
   expectErasureIn(purgedAt + HOUR_MS - story.now, []);
 });
 

@@ -13,7 +13,7 @@ import { LEASE_MS } from "./world.ts";
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** Maximum time from a holder's last heartbeat to the release: the next sweep, the lease and its grace, and the calls. */
-const FREED_MS = LEASE_MS + timing.takeOverAgeMs + 100;
+const FREED_MS = LEASE_MS + timing.takeoverAgeMs + 100;
 
 let story: LockStory;
 afterEach(() => expect(story.wrong).toEqual([]));
@@ -65,13 +65,13 @@ test("a paused holder keeps its lock for its own lease and the grace, and its fe
   story.untilHeld(held, 1_000);
   story.cluster.pause(holder);
   const freedAfterMs = story.until("the lock is free", 2 * leaseMs, isFree);
-  expect(freedAfterMs).toBeGreaterThan(leaseTiming(leaseMs).takeOverAgeMs - HAND_OVER_MS);
+  expect(freedAfterMs).toBeGreaterThan(leaseTiming(leaseMs).takeoverAgeMs - HAND_OVER_MS);
   expect(rowOf()?.leaseMs).toBe(leaseMs);
   const fence = { name: "jobs", token: held.claim?.token ?? "" };
   expect(story.outcome(leader.core.log.put("key", "late", { fence })).error?.code).toBe("fenced");
 });
 
-test("a holder that renews keeps its lock, and the leader sends no take-over", () => {
+test("a holder that renews keeps its lock, and the leader sends no takeover", () => {
   const [, holder] = startOnPostgres();
   const held = story.taken(holder);
   story.recordTrace();
@@ -79,8 +79,8 @@ test("a holder that renews keeps its lock, and the leader sends no take-over", (
   expect([held.held, story.count(/store acquire$/)]).toEqual([true, 0]);
 });
 
-/** Lets a client renew its expired lock while the leader's take-over is on its way. Returns whether it keeps the lock. */
-function survivesLateTakeOver(options: Partial<ClusterOptions>): boolean {
+/** Lets a client renew its expired lock while the leader's takeover is on its way. Returns whether it keeps the lock. */
+function survivesLateTakeover(options: Partial<ClusterOptions>): boolean {
   const [, node] = startOnPostgres(options);
   const { leases } = node.core.locks;
   const request = { name: "jobs", leaseMs: LOCK_LEASE_MS, waitMs: 0, waitedMs: 0 };
@@ -90,22 +90,22 @@ function survivesLateTakeOver(options: Partial<ClusterOptions>): boolean {
     isSent ||= what === "acquire";
     return what === "acquire" ? 500 : 0;
   };
-  story.until("the leader sends its take-over", FREED_MS, () => isSent);
+  story.until("the leader sends its takeover", FREED_MS, () => isSent);
   story.value(leases.renew("jobs", LOCK_LEASE_MS, token, {}));
   story.pass(1_000);
   return rowOf()?.token === Number(token) && !isFree();
 }
 
-test("a renewal that overtakes the leader's take-over keeps the lock", () => {
-  expect(survivesLateTakeOver({})).toBe(true);
+test("a renewal that overtakes the leader's takeover keeps the lock", () => {
+  expect(survivesLateTakeover({})).toBe(true);
 });
 
-test("control: if the take-over ignores the heartbeat, the renewed lock is lost", () => {
+test("control: if the takeover ignores the heartbeat, the renewed lock is lost", () => {
   const lock = (real: LockStore): Partial<LockStore> => ({
-    acquire: (takeOver) =>
-      real.acquire(takeOver.releases === true ? { ...takeOver, minAgeMs: 0 } : takeOver),
+    acquire: (takeover) =>
+      real.acquire(takeover.releases === true ? { ...takeover, minAgeMs: 0 } : takeover),
   });
-  expect(survivesLateTakeOver({ store: changedStore({ lock }) })).toBe(false);
+  expect(survivesLateTakeover({ store: changedStore({ lock }) })).toBe(false);
 });
 
 test.each(["held", "released"])(
@@ -124,7 +124,7 @@ test.each(["held", "released"])(
     story.cluster.postgres?.promote();
     story.observer.promoted([], story.now);
     const freedAfterMs = story.until("the lock is free", 2 * FREED_MS, isFree);
-    expect(freedAfterMs).toBeGreaterThan(timing.takeOverAgeMs);
+    expect(freedAfterMs).toBeGreaterThan(timing.takeoverAgeMs);
     expect(lost.held).toBe(false);
   },
 );
@@ -138,7 +138,7 @@ test("the next leader frees the lock that a crashed leader held", () => {
   expect(tryOnce(other)).toBeNull();
 });
 
-test("after an outage of the database at the moment of the take-over, the leader still frees the lock", () => {
+test("after an outage of the database at the moment of the takeover, the leader still frees the lock", () => {
   const [, holder, other] = startOnPostgres();
   story.taken(holder);
   story.cluster.crash(holder);

@@ -141,8 +141,8 @@ describe.each([
   ["at once", {}],
   ["in the queue", { acquireFree: undefined }],
 ])("a client's call that is canceled while it takes a lock %s", (_, changes) => {
-  /** Cancels the call after its take-over has committed. The store's response is `lateMs` late. */
-  function cancelTakeOver(waitMs: number, lateMs: number) {
+  /** Cancels the call after its takeover has committed. The store's response is `lateMs` late. */
+  function cancelTakeover(waitMs: number, lateMs: number) {
     story = new LockStory({ store: changedStore({ lock: () => changes }) });
     const [, node, other] = story.leaderFirst();
     const { storeFaults } = story.cluster;
@@ -159,11 +159,11 @@ describe.each([
   }
 
   test.each([60_000, 0])("ends when the lock is free again (wait: %d ms)", (waitMs) => {
-    expect(cancelTakeOver(waitMs, 300).isFree()).toBe(true);
+    expect(cancelTakeover(waitMs, 300).isFree()).toBe(true);
   });
 
   test("waits 1 s for a slow store, and the release follows", () => {
-    const { tookMs, isFree } = cancelTakeOver(60_000, 1_500);
+    const { tookMs, isFree } = cancelTakeover(60_000, 1_500);
     expect(tookMs).toBeWithin(990, 1_010);
     expect(isFree()).toBe(false);
     story.pass(500);

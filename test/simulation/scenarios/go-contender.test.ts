@@ -8,11 +8,11 @@ import { LEASE_MS, Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-const { renewEveryMs, takeOverAgeMs } = leaseTiming(LEASE_MS);
+const { renewEveryMs, takeoverAgeMs } = leaseTiming(LEASE_MS);
 /** Time for a few calls to the database. */
 const CALLS_MS = 50;
 /** Maximum time from the last heartbeat to the next leader: expiry, and one retry. */
-const FAILOVER_MS = takeOverAgeMs + 500;
+const FAILOVER_MS = takeoverAgeMs + 500;
 
 let story: Story;
 let go: GoStatements;
@@ -49,10 +49,10 @@ test("while Go renews the lock, no Hedgerow node leads", () => {
 
 test("Go inserts its marker and pauses: Hedgerow leads after a lease, and notices Go's late update of the row", () => {
   const token = go.insertMarker(go.readToken()) as number;
-  const tookMs = story.until("a Hedgerow node leads", 2 * takeOverAgeMs, () =>
+  const tookMs = story.until("a Hedgerow node leads", 2 * takeoverAgeMs, () =>
     story.cluster.leaders().some(({ core }) => core.isLeader),
   );
-  expect(tookMs).toBeGreaterThanOrEqual(takeOverAgeMs);
+  expect(tookMs).toBeGreaterThanOrEqual(takeoverAgeMs);
   const leader = story.settledLeader();
   go.update(token);
   story.until("the leader notices", renewEveryMs + CALLS_MS, () => !leader.core.isLeader);
@@ -63,10 +63,10 @@ test("Go marks the token of a Hedgerow leader, which stops: the next node leads 
   const leader = story.settledLeader(FAILOVER_MS);
   go.insertMarker(go.readToken());
   story.cluster.stop(leader);
-  expect(story.untilAnotherLeads(leader, FAILOVER_MS)).toBeGreaterThanOrEqual(takeOverAgeMs);
+  expect(story.untilAnotherLeads(leader, FAILOVER_MS)).toBeGreaterThanOrEqual(takeoverAgeMs);
 });
 
-/** Completes Go's take-over. Returns the token. */
+/** Completes Go's takeover. Returns the token. */
 function takeOver(): number {
   const token = go.insertMarker(go.readToken()) as number;
   go.update(token);
@@ -74,7 +74,7 @@ function takeOver(): number {
   return token;
 }
 
-/** Go has stopped: a Hedgerow node leads after a fail-over, under a greater token, and writes. */
+/** Go has stopped: a Hedgerow node leads after a failover, under a greater token, and writes. */
 function expectNextLeader(token: number): void {
   const { core } = story.settledLeader(FAILOVER_MS);
   story.value(core.log.put("key", "value"));

@@ -15,7 +15,7 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const GO = "10.0.1.1:8080";
 const ROW = lockRowName("simulated");
-const { takeOverAgeMs } = leaseTiming(LEASE_MS);
+const { takeoverAgeMs } = leaseTiming(LEASE_MS);
 /** Time for a few calls to the database. */
 const CALLS_MS = 200;
 
@@ -109,7 +109,7 @@ test.each([false, true])(
 
 test("when the Go leader stops, a node takes over, and the rows of the discovery are released", () => {
   startBesideGo()();
-  const leader = story.settledLeader(takeOverAgeMs + CALLS_MS);
+  const leader = story.settledLeader(takeoverAgeMs + CALLS_MS);
   expect(goLeaders()).toEqual([null, null, null]);
   story.value(story.follower().core.messaging.send(new Uint8Array(1)));
   const { token } = leader.core;
@@ -123,7 +123,7 @@ test("when another Go process takes over, the nodes stay ready and name it withi
   startBesideGo();
   const next = goStatements(story.cluster, "10.0.1.2:8080");
   next.update(next.insertMarker(next.readToken()) as number);
-  story.until("all nodes name the next leader", takeOverAgeMs + CALLS_MS, () => {
+  story.until("all nodes name the next leader", takeoverAgeMs + CALLS_MS, () => {
     expect(goLeaders()).not.toContain(null);
     return goLeaders().every((writer) => writer === next.writer);
   });

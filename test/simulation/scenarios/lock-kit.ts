@@ -8,8 +8,8 @@ import { Story, type Waiter } from "./world.ts";
 export const LOCK_LEASE_MS = 10_000;
 export const timing = leaseTiming(LOCK_LEASE_MS);
 /** Maximum time from a holder's last heartbeat to the next holder: expiry, and one retry. */
-export const EXPIRY_MS = timing.takeOverAgeMs + 500;
-/** Maximum time from a release to the next holder: the store's response, three messages, and the take-over. */
+export const EXPIRY_MS = timing.takeoverAgeMs + 500;
+/** Maximum time from a release to the next holder: the store's response, three messages, and the takeover. */
 export const HAND_OVER_MS = 20;
 
 /** The lock through a node. */

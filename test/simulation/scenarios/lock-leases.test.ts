@@ -7,7 +7,7 @@ import { LEASE_MS, Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-const { holdMs, takeOverAgeMs } = leaseTiming(LEASE_MS);
+const { holdMs, takeoverAgeMs } = leaseTiming(LEASE_MS);
 
 let story: Story;
 let nodes: ReturnType<Story["leaderFirst"]>;
@@ -75,7 +75,7 @@ test("without renewals the lock is free once its lease has expired", () => {
   story.value(acquire(nodes[1]));
   const next = story.outcome(acquire(nodes[2], 60_000));
   expect(next.error).toBeNull();
-  expect(next.tookMs).toBeWithin(takeOverAgeMs - 500, takeOverAgeMs + 1_500);
+  expect(next.tookMs).toBeWithin(takeoverAgeMs - 500, takeoverAgeMs + 1_500);
 });
 
 test.each(["", "0", "x", "1e5", "9".repeat(17)])("the token %p is rejected", (token) => {

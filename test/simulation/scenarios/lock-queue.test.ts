@@ -56,7 +56,7 @@ test("a holder that releases and acquires again at once comes last", () => {
   expect(story.outcome(again).tookMs).toBeLessThan(HAND_OVER_MS + 10);
 });
 
-test("200 waiters on four nodes get the lock in FIFO order, with one take-over each", () => {
+test("200 waiters on four nodes get the lock in FIFO order, with one takeover each", () => {
   story = new LockStory({ nodes: 4 });
   const nodes = story.leaderFirst();
   const held = story.taken(nodes[0]);

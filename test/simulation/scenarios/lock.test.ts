@@ -9,7 +9,7 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const timing = leaseTiming(LEASE_MS);
 /** Maximum time from a leader's last heartbeat to the next leader: expiry, and one retry. */
-const FAILOVER_MS = timing.takeOverAgeMs + 500;
+const FAILOVER_MS = timing.takeoverAgeMs + 500;
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));
@@ -113,7 +113,7 @@ test("the response to a renewal is late: the lease still counts from the request
   expect(leadsMs).toBeLessThanOrEqual(timing.holdMs - lateMs);
 });
 
-test("the response to a take-over is late: the lease still counts from the request", () => {
+test("the response to a takeover is late: the lease still counts from the request", () => {
   story = new Story();
   const { cluster } = story;
   const lateMs = 500;
@@ -152,11 +152,11 @@ test("a leader that restarts at once does not lead under its former token, thoug
   story.settledLeader(FAILOVER_MS);
 });
 
-test("a node restarts between its take-over and the store's response: it leads under a new token only", () => {
+test("a node restarts between its takeover and the store's response: it leads under a new token only", () => {
   story = new Story({ nodes: 1 });
   const { cluster, observer } = story;
   const [node] = story.cluster.nodes as [(typeof cluster.nodes)[0]];
-  story.until("the take-over is committed", 1_000, () => observer.tokens.length === 1);
+  story.until("the takeover is committed", 1_000, () => observer.tokens.length === 1);
   cluster.crash(node);
   cluster.restart(node);
   story.pass(LEASE_MS);

@@ -52,7 +52,7 @@ test("the signal of a holder that is cut off from the database aborts before ano
   expect(signal.reason).toMatchObject({ code: "claim_lost" });
 });
 
-test("a take-over whose response is lost gives no lock: the caller waits for the expiry, and gets another token", () => {
+test("a takeover whose response is lost gives no lock: the caller waits for the expiry, and gets another token", () => {
   story = new LockStory();
   const [, node] = story.leaderFirst();
   const { storeFaults } = story.cluster;
@@ -61,9 +61,9 @@ test("a take-over whose response is lost gives no lock: the caller waits for the
   const waiter = story.waiter(node, "jobs", lockOf(node).acquire());
   story.until("the leader is asked", 100, () => story.count(/FindLockQueues$/) === 1);
   storeFaults.lostReply = 1;
-  story.until("the take-over is committed", 100, () => tokens().length === 1);
+  story.until("the takeover is committed", 100, () => tokens().length === 1);
   storeFaults.lostReply = 0;
-  expect(story.untilHeld(waiter, 2 * EXPIRY_MS)).toBeGreaterThan(timing.takeOverAgeMs - 10);
+  expect(story.untilHeld(waiter, 2 * EXPIRY_MS)).toBeGreaterThan(timing.takeoverAgeMs - 10);
   expect(tokens().map(String).slice(1)).toEqual([waiter.claim?.token as string]);
 });
 

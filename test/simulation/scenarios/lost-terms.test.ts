@@ -1,4 +1,4 @@
-// A promoted replica of PostgreSQL lacks the last take-overs, and its clock is behind.
+// A promoted replica of PostgreSQL lacks the last takeovers, and its clock is behind.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LAST_MICROS } from "../../../src/store/store-rules.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -9,8 +9,8 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const HOUR_MS = 3_600_000;
 
-/** Lets the leadership move once, and promotes a replica without that take-over. Returns the lost token. */
-function loseTakeOver(story: Story, isSameToken: boolean): number {
+/** Lets the leadership move once, and promotes a replica without that takeover. Returns the lost token. */
+function loseTakeover(story: Story, isSameToken: boolean): number {
   const { cluster, observer } = story;
   const first = story.settledLeader();
   const setClockBack = () => cluster.jump(cluster.databaseMachine, -HOUR_MS);
@@ -45,7 +45,7 @@ for (const [which, isSameToken] of [
 ] as const) {
   test(`if the database would give ${which} token, the next leader takes a greater one`, () => {
     const story = new Story({ postgres: true });
-    const lostToken = loseTakeOver(story, isSameToken);
+    const lostToken = loseTakeover(story, isSameToken);
     const terms = story.observer.tokens.length;
     expectGreaterTerm(story, lostToken);
     expect(story.observer.tokens).toHaveLength(terms + 1);
@@ -54,7 +54,7 @@ for (const [which, isSameToken] of [
   test(`a leader that has taken ${which} token replaces it when it hears of the lost one`, () => {
     const story = new Story({ postgres: true });
     const { cluster } = story;
-    const lostToken = loseTakeOver(story, isSameToken);
+    const lostToken = loseTakeover(story, isSameToken);
     const [lostLeader, unaware, other] = story.leaderFirst();
     cluster.pause(lostLeader);
     cluster.pause(other);
@@ -72,7 +72,7 @@ for (const [which, isSameToken] of [
     const story = new Story({ postgres: true });
     const { cluster } = story;
     const namedInRow = story.settledLeader();
-    const lostToken = loseTakeOver(story, isSameToken);
+    const lostToken = loseTakeover(story, isSameToken);
     const crashed = [namedInRow, story.leaderFirst()[0]];
     const survivor = cluster.nodes.find((node) => !crashed.includes(node)) as SimulatedNode;
     for (const node of crashed) cluster.crash(node);
@@ -90,7 +90,7 @@ for (const [which, isSameToken] of [
   });
 }
 
-/** Tells all nodes of a term that never was, and returns the tokens of the take-overs that follow. */
+/** Tells all nodes of a term that never was, and returns the tokens of the takeovers that follow. */
 function tokensAfterFalseHint(story: Story, token: number): number[] {
   const { address } = story.settledLeader();
   for (const { core } of story.cluster.nodes)

@@ -70,7 +70,7 @@ test("a paused waiter delays the release briefly, and does not take the lock fro
   expect(next.claim).toBeNull();
 });
 
-test("a release succeeds if the waiter's take-over is confirmed late", () => {
+test("a release succeeds if the waiter's takeover is confirmed late", () => {
   const { storeFaults } = story.cluster;
   storeFaults.lateMs = (_, what) => (what === "acquire answer" ? 4 * RELEASE_AFTER_MS : 0);
   expect(release().value).toBe(true);

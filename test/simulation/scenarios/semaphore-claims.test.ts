@@ -4,7 +4,7 @@ import { GossipService, Liveness, PeerState } from "../../../src/gen/hedgerow/v1
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
-import { EXPIRY_MS, FAIL_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+import { EXPIRY_MS, FAILOVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
@@ -25,7 +25,7 @@ describe("the response to a granted request is lost", () => {
       expect(waiter.claim).toBeNull();
       if (who === "the next leader") story.cluster.crash(leader);
       else story.cluster.network.healAll();
-      story.untilHeld(waiter, FAIL_OVER_MS);
+      story.untilHeld(waiter, FAILOVER_MS);
       story.pass(3 * timing.leaseMs);
       expect(waiter.claim?.held).toBe(true);
       expect(story.rows().permits).toEqual(permits);

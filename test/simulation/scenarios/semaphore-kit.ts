@@ -13,7 +13,7 @@ export const EXPIRY_MS = timing.revokeAfterMs + 100;
 /** Maximum time from a release to the next holder: two messages, and the transaction. */
 export const HAND_OVER_MS = 12;
 /** Maximum time from a leader's crash until the next leader serves. */
-export const FAIL_OVER_MS = 4_000;
+export const FAILOVER_MS = 4_000;
 
 interface Want extends AcquirePermitOptions {
   readonly name?: string;

@@ -4,7 +4,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
-import { EXPIRY_MS, FAIL_OVER_MS, HAND_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+import { EXPIRY_MS, FAILOVER_MS, HAND_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
@@ -72,7 +72,7 @@ test("waiters on all nodes get permits in FIFO order, also after a change of lea
     return waiter;
   });
   story.cluster.crash(leader);
-  story.pass(FAIL_OVER_MS);
+  story.pass(FAILOVER_MS);
   for (const [i, waiter] of waiters.entries()) {
     void held.release();
     story.untilHeld(waiter, HAND_OVER_MS);
@@ -95,7 +95,7 @@ test("1,500 waiters on one node, more than one request names, keep their order w
     story.pass(10);
   }
   story.cluster.crash(leader);
-  story.pass(FAIL_OVER_MS);
+  story.pass(FAILOVER_MS);
   void held.release();
   story.until("all had a permit", 60_000, () => order.length === 1_500);
   expect(order).toEqual(order.map((_, i) => i));
@@ -180,7 +180,7 @@ test("each caller uses its own limit, also at a leader that does not know the se
   expect(story.rows().limit).toBe(1);
   story.value(again.release());
   story.cluster.crash(leader);
-  story.settledLeader(FAIL_OVER_MS);
+  story.settledLeader(FAILOVER_MS);
   story.taken(other, { limit: 7 });
   expect(story.outcome(narrow.tryAcquire()).error?.code).toBe("taken");
 });
@@ -225,7 +225,7 @@ test("a stopping node keeps detached permits until their lease expires, and its 
   story.cluster.stop(holder);
   story.until("the holder has stopped", 2_000, () => !holder.machine.alive);
   expect([held.signal.aborted, story.owners()]).toEqual([true, [holder.address]]);
-  story.untilHeld(next, EXPIRY_MS + FAIL_OVER_MS);
+  story.untilHeld(next, EXPIRY_MS + FAILOVER_MS);
 });
 
 test("a node that cannot reach the store stops within its time limit", () => {

@@ -2,7 +2,7 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import {
   EXPIRY_MS,
-  FAIL_OVER_MS,
+  FAILOVER_MS,
   HAND_OVER_MS,
   HOLD_MS,
   SemaphoreStory,
@@ -136,7 +136,7 @@ test("the leader crashes: its permit expires, others stay held, and the next lea
   const next = story.waiting(last, { limit: 3 });
   const behind = story.waiting(last, { limit: 3, owner: "behind" });
   story.cluster.crash(leader);
-  story.settledLeader(FAIL_OVER_MS);
+  story.settledLeader(FAILOVER_MS);
   expect(story.untilHeld(next, EXPIRY_MS)).toBeGreaterThan(timing.leaseMs);
   story.pass(3 * timing.leaseMs);
   expect([lost.heldForMs, behind.claim]).toEqual([0, null]);

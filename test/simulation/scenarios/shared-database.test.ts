@@ -4,7 +4,7 @@ import type { NodeConfig } from "../../../src/node/config.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { lockOf } from "./lock-kit.ts";
-import { FAIL_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+import { FAILOVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
@@ -90,7 +90,7 @@ test("a leader crashes: its own permit becomes free for the other cluster, that 
     const held = story.taken(isHolder ? beta : follower);
     const waiter = story.waiting(alpha);
     story.cluster.crash(beta);
-    story.pass(FAIL_OVER_MS + 3 * timing.revokeAfterMs);
+    story.pass(FAILOVER_MS + 3 * timing.revokeAfterMs);
     expect([held.held, waiter.claim !== null]).toEqual([!isHolder, isHolder]);
   }
 });

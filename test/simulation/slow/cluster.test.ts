@@ -17,8 +17,8 @@ test("Hedgerow nodes and contenders of the Go system take over from each other, 
   expect(runs.flatMap(({ violations }) => violations)).toEqual([]);
   const sum = (of: (run: (typeof runs)[number]) => number) =>
     runs.reduce((total, run) => total + of(run), 0);
-  expect(sum((run) => run.goTakeOvers)).toBeGreaterThan(5);
-  expect(sum((run) => run.takeOvers)).toBeGreaterThan(20);
+  expect(sum((run) => run.goTakeovers)).toBeGreaterThan(5);
+  expect(sum((run) => run.takeovers)).toBeGreaterThan(20);
   expect(sum((run) => run.markersOvercome)).toBeGreaterThan(3);
-  expect(runSeed(5).goTakeOvers).toBe(0);
+  expect(runSeed(5).goTakeovers).toBe(0);
 });

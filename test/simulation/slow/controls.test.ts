@@ -35,8 +35,8 @@ describe("with a database", () => {
     let token = Number.MAX_SAFE_INTEGER;
     const run = runWithStore({
       lock: (real) => ({
-        acquire: async (takeOver) => {
-          const result = await real.acquire(takeOver);
+        acquire: async (takeover) => {
+          const result = await real.acquire(takeover);
           return result.kind === "acquired" ? { ...result, token: --token } : result;
         },
         acquireFree: async (contender) => ((await real.acquireFree?.(contender)) ? --token : null),
@@ -224,10 +224,10 @@ describe("with a database", () => {
           const row = await real.read(name);
           return row?.ageMs === null ? { ...row, ageMs: Infinity } : row;
         },
-        acquire: async (takeOver) => {
-          const beat = (await real.read(takeOver.name))?.heartbeatId;
+        acquire: async (takeover) => {
+          const beat = (await real.read(takeover.name))?.heartbeatId;
           const isMarked = beat?.includes("marked") === true;
-          return real.acquire(isMarked ? { ...takeOver, watchedHeartbeatId: beat } : takeOver);
+          return real.acquire(isMarked ? { ...takeover, watchedHeartbeatId: beat } : takeover);
         },
       }),
     };
@@ -249,7 +249,7 @@ test("with slow clocks, and a database that ignores the token, writes with old t
   expectFound(
     [181],
     run,
-    /a write under token \d+ committed after take-over/,
+    /a write under token \d+ committed after takeover/,
     /wrote as a former leader/,
   );
 });

@@ -1,6 +1,6 @@
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { LOCK_ROW_PREFIX } from "../../../src/store/reserved-names.ts";
-import type { Commit, Fence, StoredEntry, TakeOver } from "../../../src/store/ports.ts";
+import type { Commit, Fence, StoredEntry, Takeover } from "../../../src/store/ports.ts";
 import { CALLER_PREFIX } from "../../../src/store/semaphore-rows.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";
@@ -10,12 +10,12 @@ import { isRefused, type PutRecord } from "./workload.ts";
 /** Checks each commit of the database. */
 export class CommitChecker implements CommitObserver {
   readonly violations: string[] = [];
-  /** Tokens of Hedgerow's take-overs of the leader lock. */
+  /** Tokens of Hedgerow's takeovers of the leader lock. */
   readonly tokens: number[] = [];
   /** Tokens of users' locks, by name, in the order of their commits. */
   readonly named = new Map<string, number[]>();
-  /** Take-overs by Go contenders, and by Hedgerow nodes despite a Go contender's marker. */
-  goTakeOvers = 0;
+  /** Takeovers by Go contenders, and by Hedgerow nodes despite a Go contender's marker. */
+  goTakeovers = 0;
   markersOvercome = 0;
   /** Promotions of a replica, and the ids of the versions that were lost, by key. */
   promotions = 0;
@@ -31,8 +31,8 @@ export class CommitChecker implements CommitObserver {
   /** The times at which Go contenders inserted the existing markers, by the token that each marks. */
   readonly #marked = new Map<number | null, number>();
 
-  acquired(token: number, takeOver: TakeOver, at: number): void {
-    const { name, writer, expectedToken, minAgeMs } = takeOver;
+  acquired(token: number, takeover: Takeover, at: number): void {
+    const { name, writer, expectedToken, minAgeMs } = takeover;
     if (!name.startsWith(LOCK_ROW_PREFIX)) {
       this.#acquiredNamed(token, name);
       return;
@@ -76,7 +76,7 @@ export class CommitChecker implements CommitObserver {
   }
 
   overwritten(token: number, writer: string, at: number): void {
-    this.goTakeOvers++;
+    this.goTakeovers++;
     this.#write(token, writer, at);
   }
 
@@ -86,7 +86,7 @@ export class CommitChecker implements CommitObserver {
     const current = this.#token;
     if (fence.token !== current) {
       this.violations.push(
-        `a write under token ${fence.token} committed after take-over ${current}`,
+        `a write under token ${fence.token} committed after takeover ${current}`,
       );
     }
     const [writer] = first.leader.split(" ");

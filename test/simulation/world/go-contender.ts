@@ -57,7 +57,7 @@ class GoContender {
   readonly #graceMs: number;
   /** Whether every second heartbeat deletes the markers, as in some versions. */
   readonly #deletesMarkers: boolean;
-  /** Token of its last take-over. */
+  /** Token of its last takeover. */
   #token: number | null = null;
   #initial = true;
 

@@ -5,8 +5,8 @@ import type {
   LockRow,
   Store,
   StoredEntry,
-  TakeOver,
-  TakeOverResult,
+  Takeover,
+  TakeoverResult,
 } from "../../../src/store/ports.ts";
 import { HeartbeatAges } from "../../../src/store/postgres/heartbeats.ts";
 import { isUsersRow } from "../../../src/store/reserved-names.ts";
@@ -50,7 +50,7 @@ export class PostgresLocks extends LockTable {
       heartbeatId: `${this.timeline}/${row.token}/${row.heartbeat}`,
       ageMs: isReleased ? Infinity : 0,
       leaseMs: validLease(row.leaseMs),
-      ...(row.timeline === this.timeline && !isReleased && { takeOverId: row.heartbeat ?? 0 }),
+      ...(row.timeline === this.timeline && !isReleased && { takeoverId: row.heartbeat ?? 0 }),
     };
   }
 
@@ -62,14 +62,14 @@ export class PostgresLocks extends LockTable {
     });
   }
 
-  override acquire(takeOver: TakeOver): TakeOverResult {
-    const { name, writer, leaseMs, minToken = 0 } = takeOver;
+  override acquire(takeover: Takeover): TakeoverResult {
+    const { name, writer, leaseMs, minToken = 0 } = takeover;
     const row = this.read(name);
     const isOfEarlierTimeline = row !== null && this.token(name) === null;
-    const terms = isOfEarlierTimeline ? { ...takeOver, minAgeMs: Infinity } : takeOver;
+    const terms = isOfEarlierTimeline ? { ...takeover, minAgeMs: Infinity } : takeover;
     if (!mayTakeOver(row, terms)) return { kind: "refused", row };
     const token = Math.max(rising(this.wallClock.wallMicros(), row?.token ?? 0), minToken);
-    const heartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? 1);
+    const heartbeat = takeover.releases === true ? 0 : (takeover.takeoverId ?? 1);
     this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.timeline });
     return { kind: "acquired", token };
   }
@@ -103,11 +103,11 @@ export function withOwnAges(store: Store, clock: Clock): Store {
   const withAges = changedStore({
     lock: (lock) => ({
       read: async (name) => aged(name, await lock.read(name)),
-      acquire: async (takeOver) => {
-        if (takeOver.minAgeMs === 0) return lock.acquire(takeOver);
-        const { name, minAgeMs, watchedHeartbeatId = ages.olderThan(name, minAgeMs) } = takeOver;
+      acquire: async (takeover) => {
+        if (takeover.minAgeMs === 0) return lock.acquire(takeover);
+        const { name, minAgeMs, watchedHeartbeatId = ages.olderThan(name, minAgeMs) } = takeover;
         const watched = watchedHeartbeatId === null ? {} : { watchedHeartbeatId };
-        const result = await lock.acquire({ ...takeOver, ...watched, minAgeMs: Infinity });
+        const result = await lock.acquire({ ...takeover, ...watched, minAgeMs: Infinity });
         return result.kind === "refused" ? { ...result, row: aged(name, result.row) } : result;
       },
     }),

@@ -35,9 +35,9 @@ const CLOSING_MS = slowest(permitTiming(LEASE_MS).revokeAfterMs) + 1_000;
 /** Maximum time from the last fault until all nodes know one leader, its term and each other. */
 const RECOVERY_MS = 15_000;
 /** Maximum time from the last fault until a node leads: a pending call times out, and the last lease expires. */
-const LEADS_AGAIN_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs + LEASE_MS / 2);
+const LEADS_AGAIN_MS = slowest(leaseTiming(LEASE_MS).takeoverAgeMs + LEASE_MS / 2);
 /** Additional time if a Go contender left a marker. */
-const PAST_MARKER_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs);
+const PAST_MARKER_MS = slowest(leaseTiming(LEASE_MS).takeoverAgeMs);
 
 /** Maximum time for which a permit is held after a promotion has lost its row: the old leader may still renew it. */
 const LOST_PERMIT_MS = slowest(LEASE_MS + permitTiming(LEASE_MS).leaseMs);
@@ -218,9 +218,9 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     gaveUp: owners?.gaveUp ?? 0,
     locksTaken: locks.acquired,
     permitsTaken: permits.acquired,
-    /** Take-overs of the leader lock by Hedgerow nodes. */
-    takeOvers: observer.tokens.length,
-    goTakeOvers: observer.goTakeOvers,
+    /** Takeovers of the leader lock by Hedgerow nodes. */
+    takeovers: observer.tokens.length,
+    goTakeovers: observer.goTakeovers,
     markersOvercome: observer.markersOvercome,
     promotions: observer.promotions,
     lostVersions: [...lostVersions.values()].reduce((sum, ids) => sum + ids.size, 0),

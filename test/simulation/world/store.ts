@@ -10,8 +10,8 @@ import type {
   LogStore,
   StoredEntry,
   Store,
-  TakeOver,
-  TakeOverResult,
+  Takeover,
+  TakeoverResult,
 } from "../../../src/store/ports.ts";
 import { WriteGenerations } from "../../../src/store/postgres/connection/guarded-writer.ts";
 import type { ShardStore } from "../../../src/store/shard-ports.ts";
@@ -55,7 +55,7 @@ export interface StoreFaults {
 
 /** Called at each commit, in the order of the commits. */
 export interface CommitObserver {
-  acquired(token: number, takeOver: TakeOver, at: number): void;
+  acquired(token: number, takeover: Takeover, at: number): void;
   committed(commit: Commit, fence: Fence | null): void;
   /** A replica became the primary. `lost`: versions that an asynchronous replica lacked; null for a synchronous one. */
   promoted(lost: readonly StoredEntry[] | null, at: number): void;
@@ -154,15 +154,15 @@ export class StoreLink {
         listHeld: (limit, options) => this.#call("list held", options, () => lock.listHeld(limit)),
         listUnreleased: (after, limit, options) =>
           this.#call("list unreleased", options, () => lock.listUnreleased(after, limit)),
-        acquire: (takeOver, options) =>
+        acquire: (takeover, options) =>
           this.#write(
-            writerOfLock(takeOver.name),
+            writerOfLock(takeover.name),
             "acquire",
             options,
-            () => lock.acquire(takeOver),
-            (result: TakeOverResult) => {
+            () => lock.acquire(takeover),
+            (result: TakeoverResult) => {
               if (result.kind === "acquired")
-                observer.acquired(result.token, takeOver, scheduler.now);
+                observer.acquired(result.token, takeover, scheduler.now);
             },
           ),
         acquireFree:
@@ -174,8 +174,8 @@ export class StoreLink {
               options,
               () => acquireFree(contender),
               (token) => {
-                const takeOver = { ...contender, expectedToken: null, minAgeMs: Infinity };
-                if (token !== null) observer.acquired(token, takeOver, scheduler.now);
+                const takeover = { ...contender, expectedToken: null, minAgeMs: Infinity };
+                if (token !== null) observer.acquired(token, takeover, scheduler.now);
               },
             )),
         renew: (name, token, options) =>

@@ -28,7 +28,7 @@ test("a start causes no event; each problem and its end cause one", () => {
   expect(told("cut off")).toEqual(["node 1 was cut off from its peers and the store"]);
 });
 
-test("a take-over is timed from the start of the former leader's problem", () => {
+test("a takeover is timed from the start of the former leader's problem", () => {
   const leadership = new LeaderTracker();
   expect(leadership.observe([leads(1, 1), row(2, "ready")], 0, noTrouble)).toBeNull();
   expect(leadership.leader).toBe(1);
@@ -36,19 +36,19 @@ test("a take-over is timed from the start of the former leader's problem", () =>
   const failingSince = (node: number) => (node === 1 ? 1_000 : null);
   expect(leadership.observe([row(1, "dead"), row(2, "ready")], 1_100, failingSince)).toBeNull();
   expect(leadership.leader).toBeNull();
-  const takeOver = leadership.observe([row(1, "dead"), leads(2, 2)], 6_500, failingSince);
-  expect(takeOver).toEqual({ node: 2, afterMs: 5_500 });
+  const takeover = leadership.observe([row(1, "dead"), leads(2, 2)], 6_500, failingSince);
+  expect(takeover).toEqual({ node: 2, afterMs: 5_500 });
 });
 
 test("a former leader that was cut off has lost to the node with a higher token", () => {
   const leadership = new LeaderTracker();
   leadership.observe([leads(1, 1), row(2, "ready")], 0, noTrouble);
   expect(leadership.observe([leads(1, 1, "cut off"), row(2, "ready")], 10, noTrouble)).toBeNull();
-  const takeOver = leadership.observe([leads(1, 1), leads(2, 2)], 20, noTrouble);
-  expect(takeOver).toEqual({ node: 2, afterMs: 10 });
+  const takeover = leadership.observe([leads(1, 1), leads(2, 2)], 20, noTrouble);
+  expect(takeover).toEqual({ node: 2, afterMs: 10 });
 });
 
-test("a leader that was paused for a moment still leads: no take-over", () => {
+test("a leader that was paused for a moment still leads: no takeover", () => {
   const leadership = new LeaderTracker();
   leadership.observe([leads(1, 1)], 0, noTrouble);
   leadership.observe([row(1, "paused")], 10, noTrouble);

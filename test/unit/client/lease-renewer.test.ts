@@ -45,7 +45,7 @@ function believed(world: World, control = false) {
   }
   // The database's clock has the maximum speed.
   const last = Math.floor(world.lastRenewalAt / renewEveryMs) * renewEveryMs;
-  const freeAt = last + timing.takeOverAgeMs / (1 + MAX_DRIFT);
+  const freeAt = last + timing.takeoverAgeMs / (1 + MAX_DRIFT);
   const heldForMs = () => Math.max(0, timing.holdMs - (scheduler.now - renewedAt) * world.nodeRate);
   const fates = world.fates[Symbol.iterator]();
   const renew: LeaseRenewerOptions["renew"] = (timeoutMs) =>

@@ -37,8 +37,8 @@ function world() {
     lead: async (leaseMs: number | null, writer = "a:1"): Promise<number> => {
       const row = await store.lock.read(ROW);
       const minAgeMs = row?.ageMs === Infinity ? Infinity : 0;
-      const takeOver = { name: ROW, writer, leaseMs: leaseMs ?? 1, minAgeMs };
-      const taken = await store.lock.acquire({ ...takeOver, expectedToken: row?.token ?? null });
+      const takeover = { name: ROW, writer, leaseMs: leaseMs ?? 1, minAgeMs };
+      const taken = await store.lock.acquire({ ...takeover, expectedToken: row?.token ?? null });
       if (taken.kind !== "acquired") throw new Error("refused");
       const columns = database.locks.rows.get(ROW);
       if (leaseMs === null && columns) database.locks.rows.set(ROW, { ...columns, leaseMs: null });

@@ -4,7 +4,7 @@ import {
   takeOverReleased,
   type Contending,
   contendFrom,
-  decideTakeOver,
+  decideTakeover,
   lost,
   nextStep,
   renewalFailed,
@@ -24,14 +24,14 @@ const row = (ageMs: number | null, beat = "b1") => ({
 });
 
 test("the time limits for leases of 30 s and 2 s", () => {
-  expect(timing).toMatchObject({ renewEveryMs: 10_000, holdMs: 26_900, takeOverAgeMs: 31_000 });
-  expect(leaseTiming(2_000)).toMatchObject({ holdMs: 1_700, takeOverAgeMs: 2_500 });
+  expect(timing).toMatchObject({ renewEveryMs: 10_000, holdMs: 26_900, takeoverAgeMs: 31_000 });
+  expect(leaseTiming(2_000)).toMatchObject({ holdMs: 1_700, takeoverAgeMs: 2_500 });
 });
 
 test("with clocks 5% apart a holder stops before a contender may take over, at any lease", () => {
   for (const leaseMs of [1_000, 2_000, 5_000, 30_000, 600_000]) {
-    const { holdMs, takeOverAgeMs } = leaseTiming(leaseMs);
-    expect(holdMs / 0.95).toBeLessThan(takeOverAgeMs / 1.05);
+    const { holdMs, takeoverAgeMs } = leaseTiming(leaseMs);
+    expect(holdMs / 0.95).toBeLessThan(takeoverAgeMs / 1.05);
   }
 });
 
@@ -44,35 +44,35 @@ test("a contender reads the row when the lease may have expired, plus its delay"
 });
 
 test("an attempt for a released row succeeds only if the row is free and has that token", () => {
-  const takeOver = { name: "jobs", writer: "a:1", leaseMs: 1_000, ...takeOverReleased(7) };
-  expect(mayTakeOver(row(Infinity), takeOver)).toBe(true);
-  expect(mayTakeOver(row(600_000_000), takeOver)).toBe(false);
-  expect(mayTakeOver(row(null), takeOver)).toBe(false);
-  expect(mayTakeOver({ ...row(Infinity), token: 8 }, takeOver)).toBe(false);
-  expect(mayTakeOver(null, takeOver)).toBe(false);
+  const takeover = { name: "jobs", writer: "a:1", leaseMs: 1_000, ...takeOverReleased(7) };
+  expect(mayTakeOver(row(Infinity), takeover)).toBe(true);
+  expect(mayTakeOver(row(600_000_000), takeover)).toBe(false);
+  expect(mayTakeOver(row(null), takeover)).toBe(false);
+  expect(mayTakeOver({ ...row(Infinity), token: 8 }, takeover)).toBe(false);
+  expect(mayTakeOver(null, takeover)).toBe(false);
 });
 
 test("no row: a contender takes over at once, if there still is no row", () => {
-  const { attempt } = decideTakeOver(contendFrom(0), null, 0, timing);
+  const { attempt } = decideTakeover(contendFrom(0), null, 0, timing);
   expect(attempt).toEqual({ expectedToken: null, minAgeMs: 31_000 });
 });
 
 test("a new heartbeat: a contender reads again when the lease may have expired", () => {
-  const { state, attempt } = decideTakeOver(contendFrom(0), row(1_000), 5_000, timing);
+  const { state, attempt } = decideTakeover(contendFrom(0), row(1_000), 5_000, timing);
   expect(attempt).toBeNull();
   expect(state.attemptAt).toBe(35_000);
 });
 
 test("an old heartbeat, or a released row: a contender takes over with the token that it read", () => {
   for (const ageMs of [31_000, Infinity]) {
-    const { attempt } = decideTakeOver(contendFrom(0), row(ageMs), 5_000, timing);
+    const { attempt } = decideTakeover(contendFrom(0), row(ageMs), 5_000, timing);
     expect(attempt).toEqual({ expectedToken: 7, minAgeMs: 31_000 });
   }
 });
 
 test("the holder's lease counts if it is longer or unknown", () => {
   const looksAgainAt = (leaseMs: number | null, own: LeaseTiming) =>
-    decideTakeOver(contendFrom(0), { ...row(0), leaseMs }, 0, own).state.attemptAt;
+    decideTakeover(contendFrom(0), { ...row(0), leaseMs }, 0, own).state.attemptAt;
   expect(looksAgainAt(30_000, leaseTiming(5_000))).toBe(31_000);
   expect(looksAgainAt(2_000, leaseTiming(5_000))).toBe(6_000);
   expect(looksAgainAt(null, leaseTiming(5_000, 30_000))).toBe(31_000);
@@ -82,7 +82,7 @@ test("the holder's lease counts if it is longer or unknown", () => {
 test("a heartbeat of another boot is watched for one lease and grace, and again after a change", () => {
   let state: Contending = contendFrom(0);
   const look = (beat: string, now: number) => {
-    const judged = decideTakeOver(state, row(null, beat), now, timing);
+    const judged = decideTakeover(state, row(null, beat), now, timing);
     state = judged.state;
     return judged.attempt;
   };
@@ -144,9 +144,9 @@ test("a failed renewal changes nothing if a later one has succeeded", () => {
 });
 
 test("a missing row counts as held for a lease and its grace", () => {
-  let { state } = decideTakeOver(contendFrom(0), row(1_000), 5_000, timing);
+  let { state } = decideTakeover(contendFrom(0), row(1_000), 5_000, timing);
   const look = (now: number) => {
-    const judged = decideTakeOver(state, null, now, timing);
+    const judged = decideTakeover(state, null, now, timing);
     ({ state } = judged);
     return judged.attempt;
   };
@@ -158,21 +158,21 @@ test("a missing row counts as held for a lease and its grace", () => {
 });
 
 test("a missing row counts as held for its holder's lease if that is longer", () => {
-  const seen = decideTakeOver(contendFrom(0), { ...row(0), leaseMs: 60_000 }, 0, timing);
-  expect(decideTakeOver(seen.state, null, 1_000, timing).state.attemptAt).toBe(62_000);
+  const seen = decideTakeover(contendFrom(0), { ...row(0), leaseMs: 60_000 }, 0, timing);
+  expect(decideTakeover(seen.state, null, 1_000, timing).state.attemptAt).toBe(62_000);
 });
 
 test("a missing row that was free before is free", () => {
-  const { state } = decideTakeOver(contendFrom(0), row(Infinity), 5_000, timing);
-  expect(decideTakeOver(state, null, 6_000, timing).attempt).not.toBeNull();
+  const { state } = decideTakeover(contendFrom(0), row(Infinity), 5_000, timing);
+  expect(decideTakeover(state, null, 6_000, timing).attempt).not.toBeNull();
 });
 
 test("a holder whose row is missing takes the lock again at once before its deadline, and later like other nodes", () => {
   const leading = acquired(7, 0, timing);
   expect(
-    decideTakeOver(lost(leading, 26_899, timing), null, 26_899, timing).attempt,
+    decideTakeover(lost(leading, 26_899, timing), null, 26_899, timing).attempt,
   ).not.toBeNull();
-  const late = decideTakeOver(lost(leading, 26_900, timing), null, 27_000, timing);
+  const late = decideTakeover(lost(leading, 26_900, timing), null, 27_000, timing);
   expect(late.attempt).toBeNull();
   expect(late.state.attemptAt).toBe(57_900);
 });

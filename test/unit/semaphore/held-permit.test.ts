@@ -73,7 +73,7 @@ test("a lost permit can still be released", async () => {
 });
 
 test.each([2_000, 5_000, 30_000, 86_400_000])(
-  "a lease of %d ms: permits outlast a fail-over, and end before they are given away",
+  "a lease of %d ms: permits outlast a failover, and end before they are given away",
   (nodeLeaseMs) => {
     const timing = permitTiming(nodeLeaseMs);
     const holdMs = timing.heldUntil(0, timing.leaseMs);
@@ -84,8 +84,8 @@ test.each([2_000, 5_000, 30_000, 86_400_000])(
     expect(waited / 0.95).toBeLessThan(timing.pollMs / 1.05 + timing.revokeAfterMs / 1.05);
     // A leader dies right before a renewal: the rest of the lease exceeds the time until another node leads.
     const leftMs = holdMs - timing.renewEveryMs;
-    const { takeOverAgeMs, retryMs } = leaseTiming(nodeLeaseMs);
-    expect(leftMs).toBeGreaterThan(takeOverAgeMs + retryMs + 500);
+    const { takeoverAgeMs, retryMs } = leaseTiming(nodeLeaseMs);
+    expect(leftMs).toBeGreaterThan(takeoverAgeMs + retryMs + 500);
     // A node that polls again after a late response keeps its queue positions.
     expect(timing.waiterExpiryMs).toBeGreaterThan(timing.pollGraceMs);
   },

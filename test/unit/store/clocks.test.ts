@@ -62,7 +62,7 @@ describe("SQLite: heartbeats of unknown age", () => {
     missing: () => world().sql("UPDATE locktable SET heartbeat = NULL"),
   };
   test.each(Object.entries(CHANGES))(
-    "a heartbeat %s allows a take-over only after it was watched",
+    "a heartbeat %s allows a takeover only after it was watched",
     async (_, change) => {
       const { token: expectedToken } = await fence("demo");
       change();

@@ -59,8 +59,8 @@ async function run(step: Step, world: HandWorld, store: FullStore): Promise<unkn
       return withoutBeat(await lock.read(LOCK));
     case "take": {
       const expectedToken = step.none ? null : claim(step.off).token;
-      const takeOver = { name: LOCK, writer: "w:1", leaseMs: 2_000, minAgeMs: step.minAgeMs };
-      return withoutBeat(await lock.acquire({ ...takeOver, expectedToken }));
+      const takeover = { name: LOCK, writer: "w:1", leaseMs: 2_000, minAgeMs: step.minAgeMs };
+      return withoutBeat(await lock.acquire({ ...takeover, expectedToken }));
     }
     case "renew":
       return lock.renew(LOCK, claim(step.off).token);

@@ -29,7 +29,7 @@ test("tokens lost in a power failure are not used again, even if the clock was s
     last = await nextToken("demo");
   }
   expect(last).toBeGreaterThan(first + 4_000_000);
-  // The power failure undoes all take-overs but the first, which waited for the disk to raise the bound.
+  // The power failure undoes all takeovers but the first, which waited for the disk to raise the bound.
   world().sql(`UPDATE locktable SET token = ${first}`);
   world().sql(`UPDATE hedgerow_meta SET value = ${first} WHERE name = 'last_token'`);
   world().clock.reboot(100);

@@ -15,7 +15,7 @@ export function showStatus(status: Status): void {
   showText("cluster", settings?.lockName ? `cluster ${settings.lockName},` : "");
   byId("leadership").hidden = settings !== undefined && settings.lease === undefined;
   show("leader", addressLabel(leader || "no leader is known"));
-  const since = Number(token) / 1e3; // a token is the time of the take-over, in microseconds
+  const since = Number(token) / 1e3; // a token is the time of the takeover, in microseconds
   const hasTerm = leader !== "" && token !== ""; // a scope gets no token
   showText("term", hasTerm ? `for ${age(since)}, since ${clockTime(since)}` : "");
   showText("fence", hasTerm ? token : "–");

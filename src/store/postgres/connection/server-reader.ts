@@ -99,13 +99,13 @@ export interface LostGuarantee {
 }
 
 export function lostGuarantees({ system, timelineSource }: PrimaryServer): LostGuarantee[] {
-  const failOver = "a fail-over ends no lease, and a former primary is not refused";
+  const failover = "a failover ends no lease, and a former primary is not refused";
   const lost: LostGuarantee[] = [];
   if (timelineSource === "none") {
-    const message = `the server has no timeline: ${failOver}, which is safe with shared storage, as on Aurora`;
+    const message = `the server has no timeline: ${failover}, which is safe with shared storage, as on Aurora`;
     lost.push({ level: "info", message });
   } else if (timelineSource === "rows") {
-    const problem = `this user cannot read the timeline, so ${failOver}`;
+    const problem = `this user cannot read the timeline, so ${failover}`;
     lost.push({ level: "warn", message: `${problem}: grant it EXECUTE on pg_walfile_name` });
   }
   if (system === null) {

@@ -80,7 +80,7 @@ export function withFence(
   return { text: `WITH ${fenceTable(tables, fence !== null, guard)}${rest}`, values };
 }
 
-/** Whether all locks have their tokens. The row locks block take-overs until the commit ends. */
+/** Whether all locks have their tokens. The row locks block takeovers until the commit ends. */
 export function fencesHold(tables: Tables, fences: readonly Fence[], bound: BoundValues): string {
   if (fences.length === 0) return "true";
   const names = bound.addColumn(fences, "text", ({ name }) => name);

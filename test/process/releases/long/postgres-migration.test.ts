@@ -64,13 +64,13 @@ describeWithPostgres("a leader of 0.1.0 that is cut off between a put and its Sy
     expect(await log.read("k", 0)).toMatchObject([{ value: "first" }]);
   });
 
-  test("does not stop a take-over of its lock", async () => {
+  test("does not stop a takeover of its lock", async () => {
     const { lock } = await cutOffLeader();
     const [held] = await lock.list("hedge/spindle/lockname/");
     if (held === undefined) throw new Error("the leader has no lock");
     const { token: expectedToken, heartbeatId: watchedHeartbeatId } = held.row;
-    const takeOver = { name: held.name, writer: "b:1", leaseMs: 5_000, minAgeMs: 0 };
-    expect((await lock.acquire({ ...takeOver, expectedToken, watchedHeartbeatId })).kind).toBe(
+    const takeover = { name: held.name, writer: "b:1", leaseMs: 5_000, minAgeMs: 0 };
+    expect((await lock.acquire({ ...takeover, expectedToken, watchedHeartbeatId })).kind).toBe(
       "acquired",
     );
   });

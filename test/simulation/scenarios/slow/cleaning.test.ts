@@ -138,7 +138,7 @@ describe.each([true, false])("the table has one order: %p", (hasTableOrder) => {
       }
       return 0;
     };
-    story.until("the leader learns of the take-over", 2 * MINUTE_MS, () => !leader.core.isLeader);
+    story.until("the leader learns of the takeover", 2 * MINUTE_MS, () => !leader.core.isLeader);
     expect(story.count(/store trim$/)).toBe(1);
     expect(ids()).toEqual(["c", "b", "a"]);
   });

@@ -16,7 +16,7 @@ class RollingRestart {
   readonly lost: string[] = [];
   /** Longest time without a leader. */
   longestLeaderlessMs = 0;
-  takeOvers = 0;
+  takeovers = 0;
   readonly #serving = new Set<string>();
   #born = 0;
 
@@ -68,7 +68,7 @@ class RollingRestart {
       check();
       const [leads] = this.story.cluster.leaders();
       if (leads !== undefined) ledAt = scheduler.now;
-      if (leads !== undefined && leads.address !== leader) this.takeOvers++;
+      if (leads !== undefined && leads.address !== leader) this.takeovers++;
       leader = leads?.address ?? leader;
       this.longestLeaderlessMs = Math.max(this.longestLeaderlessMs, scheduler.now - ledAt);
     };
@@ -98,7 +98,7 @@ test.each([
     story.until("all nodes know exactly the new pods", 10_000, isWhole);
     story.pass(5_000);
     expect(isWhole()).toBe(true);
-    expect(rolling.takeOvers).toBeGreaterThan(0);
+    expect(rolling.takeovers).toBeGreaterThan(0);
     expect(rolling.longestLeaderlessMs).toBeLessThan(LEASE_MS);
     expect(rolling.lost).toEqual([]);
     expect(story.violations).toEqual([]);

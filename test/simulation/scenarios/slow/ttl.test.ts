@@ -98,7 +98,7 @@ test.each([false, true])(
   },
 );
 
-test("after a fail-over the key keeps its remaining time", () => {
+test("after a failover the key keeps its remaining time", () => {
   const [leader] = start();
   story.put(leader, "key", "a", ttl);
   const endsAt = story.now + TTL_MS;
@@ -132,7 +132,7 @@ test("the database's clock jumps back during a ttl: the key stays for 1.06 times
   expectExpiryIn(1.06 * TTL_MS);
 });
 
-test("the database's clock jumps back before a fail-over: the next leader waits for one ttl at most", () => {
+test("the database's clock jumps back before a failover: the next leader waits for one ttl at most", () => {
   const [leader] = start();
   story.put(leader, "key", "a", ttl);
   story.jumpDatabaseClock(-HOUR_MS);

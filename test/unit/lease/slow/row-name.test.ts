@@ -59,8 +59,8 @@ test("a name that ends like a marker has an escaped row, from which the name is 
 test("white space around a lock's name is ignored, unless a lock has exactly this name", async () => {
   const { lock } = new MemoryDatabase(systemRuntime().clock).connect();
   expect(await findLockName(lock, "prod\n")).toBe("prod");
-  const takeOver = { writer: "a:1", leaseMs: 2_000, expectedToken: null, minAgeMs: 0 };
-  await lock.acquire({ ...takeOver, name: lockRowName("prod\n") });
+  const takeover = { writer: "a:1", leaseMs: 2_000, expectedToken: null, minAgeMs: 0 };
+  await lock.acquire({ ...takeover, name: lockRowName("prod\n") });
   expect(await findLockName(lock, "prod\n")).toBe("prod\n");
   expect(await findLockName(lock, " prod")).toBe("prod");
 });

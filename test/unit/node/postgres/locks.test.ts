@@ -31,7 +31,7 @@ describeWithPostgres("a node's locks on PostgreSQL", () => {
     expect(log()).toContain("the last leader has another lease");
   });
 
-  test("if the response to a shared take-over is lost after its commit, each caller gets its lock", async () => {
+  test("if the response to a shared takeover is lost after its commit, each caller gets its lock", async () => {
     const server = await sharedPostgres();
     const relay = await TcpProxy.before(server.host);
     atEnd(() => relay[Symbol.asyncDispose]());
@@ -46,7 +46,7 @@ describeWithPostgres("a node's locks on PostgreSQL", () => {
     const calls = Promise.allSettled(names.map((name) => take(name, "label of the callers")));
     const rows = () =>
       server.sql("SELECT token::text FROM unanswered_locks WHERE name LIKE 'job %' ORDER BY token");
-    await until("the take-over is committed", async () => (await rows()).length > 0);
+    await until("the takeover is committed", async () => (await rows()).length > 0);
     lost.cut();
     const tokens = (await calls).map((call) =>
       call.status === "fulfilled" ? call.value.token : String(call.reason),

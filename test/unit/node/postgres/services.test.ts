@@ -35,7 +35,7 @@ describeWithPostgres("PostgreSQL that refuses functions", () => {
       const { node: other } = await startNode(urlOf(server), { shards: 3 });
       await untilOneCluster(leader, other);
       await expectWorking(leader, other);
-      expect(log()).toContain("the server has no timeline: a fail-over ends no lease");
+      expect(log()).toContain("the server has no timeline: a failover ends no lease");
       // Without its server, a node with shards would take a lease to stop.
       for (const node of [other, leader]) await node.stop();
     },
@@ -47,7 +47,7 @@ describeWithPostgres("PostgreSQL that refuses functions", () => {
     await using server = await PostgresServer.replica(primary);
     await server.promote();
     const { node: poor, log } = await startLeader(urlOf(server, "poor"), SHORT_LEASE);
-    expect(log()).toMatch(/a fail-over ends no lease.*: grant it EXECUTE on pg_walfile_name/);
+    expect(log()).toMatch(/a failover ends no lease.*: grant it EXECUTE on pg_walfile_name/);
     const { stdout } = await cli(["doctor", "--store", urlOf(server, "poor")]);
     expect(stdout).toMatch(/functions.*warning: this user cannot read the timeline/);
     expect(log()).toMatch(/a restored dump may pass.*: grant it EXECUTE on pg_control_system/);

@@ -21,8 +21,8 @@ async function timed<T>(call: () => Promise<T>): Promise<T> {
 
 for (let round = 0; round < Number(rounds); round++) {
   const row = await timed(() => store.lock.read("shared"));
-  const takeOver = { writer: name, expectedToken: row?.token ?? null, leaseMs: 2_000, minAgeMs: 0 };
-  const taken = await timed(() => store.lock.acquire({ ...takeOver, name: "shared" }));
+  const takeover = { writer: name, expectedToken: row?.token ?? null, leaseMs: 2_000, minAgeMs: 0 };
+  const taken = await timed(() => store.lock.acquire({ ...takeover, name: "shared" }));
   if (taken.kind === "refused") continue;
   tokens.push(taken.token);
   const fence = { name: "shared", token: taken.token };

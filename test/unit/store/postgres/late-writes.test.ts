@@ -18,7 +18,7 @@ type Abandon = (call: () => Promise<unknown>) => Promise<void>;
 
 const permit = { owner: "a", holder: WRITER, incarnation: 1, grant: "withheld", detached: false };
 const permits = { semaphore: "s", limit: 1, release: [], acquire: [] };
-const takeOver = { writer: WRITER, leaseMs: 2_000, minAgeMs: 0 };
+const takeover = { writer: WRITER, leaseMs: 2_000, minAgeMs: 0 };
 
 /** Each case abandons a write, and then makes the calls after which the write must not take effect. */
 const CASES: Record<string, (store: FullStore, abandon: Abandon) => Promise<unknown>> = {
@@ -50,9 +50,9 @@ const CASES: Record<string, (store: FullStore, abandon: Abandon) => Promise<unkn
     const { newest } = await log.lookUp({ keys: ["k"], ids: [], locks: [] });
     expect(newest).toEqual([null]);
   },
-  async "a take-over, after the lock was reported as taken and then released"(store, abandon) {
+  async "a takeover, after the lock was reported as taken and then released"(store, abandon) {
     const { name, token } = await takeFence(store, "withheld");
-    await abandon(() => store.lock.acquire({ ...takeOver, name, expectedToken: token }));
+    await abandon(() => store.lock.acquire({ ...takeover, name, expectedToken: token }));
     expect((await store.lock.read(name))?.token).toBe(token);
     await store.lock.release(name, token);
   },

@@ -57,14 +57,14 @@ describeWithPostgres("locks on PostgreSQL", () => {
     expect(await takeFree(store, "held", "released")).not.toContain(null);
   });
 
-  test("a row shows the id of its take-over until a renewal, a release or a promotion", async () => {
+  test("a row shows the id of its takeover until a renewal, a release or a promotion", async () => {
     const server = await sharedPostgres();
     const store = await openTables("ids", server);
     const { lock } = store;
-    const takeOverId = 2 ** 52;
-    const showsId = async (name: string) => (await lock.read(name))?.takeOverId === takeOverId;
-    const contender = { name: "job", writer: "a:1", leaseMs: 10_000, takeOverId };
-    let token = (await takeFence(store, "job", { takeOverId })).token;
+    const takeoverId = 2 ** 52;
+    const showsId = async (name: string) => (await lock.read(name))?.takeoverId === takeoverId;
+    const contender = { name: "job", writer: "a:1", leaseMs: 10_000, takeoverId };
+    let token = (await takeFence(store, "job", { takeoverId })).token;
     expect(await showsId("job")).toBe(true);
     await lock.release("job", token);
     expect(await showsId("job")).toBe(false);
@@ -72,13 +72,13 @@ describeWithPostgres("locks on PostgreSQL", () => {
     expect(await showsId("job")).toBe(true);
     await lock.renew("job", token);
     expect(await showsId("job")).toBe(false);
-    await takeFence(store, "job", { takeOverId, expectedToken: token, minAgeMs: 0 });
+    await takeFence(store, "job", { takeoverId, expectedToken: token, minAgeMs: 0 });
     expect(await showsId("job")).toBe(true);
     await server.sql("UPDATE ids_locks SET timeline = '00000000'");
     expect(await showsId("job")).toBe(false);
   });
 
-  test("a take-over's token is at least `minToken`, and later ones are greater", async () => {
+  test("a takeover's token is at least `minToken`, and later ones are greater", async () => {
     const store = await openTables("least", await sharedPostgres());
     const first = await takeFence(store, "job");
     const takeOver = async (expectedToken: number, minToken: number) =>

@@ -77,14 +77,14 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     await using server = await PostgresServer.start();
     const holder = await connect(server);
     await holder.identity();
-    const takeOver = {
+    const takeover = {
       name: "lock",
       writer: "holder",
       expectedToken: null,
       minAgeMs: 0,
       leaseMs: 60_000,
     };
-    const { token } = (await holder.lock.acquire(takeOver)) as { token: number };
+    const { token } = (await holder.lock.acquire(takeover)) as { token: number };
     await server.sql("CREATE SCHEMA app");
     const joining = await openPostgres({
       url: `${server.url}?search_path=app,public`,

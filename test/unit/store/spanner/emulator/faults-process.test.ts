@@ -13,7 +13,7 @@ import {
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
 const LEASE_MS = 2_000;
-const { takeOverAgeMs } = leaseTiming(LEASE_MS);
+const { takeoverAgeMs } = leaseTiming(LEASE_MS);
 /** Maximum duration of a stop. Kubernetes kills a process after 30 s by default. */
 const STOP_MS = 25_000;
 
@@ -83,12 +83,12 @@ class Served implements AsyncDisposable {
   }
 }
 
-/** Kills the node after its take-over was committed, but before the response. Returns the token. */
+/** Kills the node after its takeover was committed, but before the response. Returns the token. */
 async function dieUnknowing(world: FaultyWorld, node: Served): Promise<number> {
   const reply = world.proxy.loseReplyTo(node.peer);
   node.start(world.proxy.host);
   await reply.passed;
-  await until("the take-over is committed", () => lockRow(world.sql));
+  await until("the takeover is committed", () => lockRow(world.sql));
   expect((await node.status())?.isLeader ?? false).toBe(false);
   await node.kill();
   const { writer, token = 0 } = (await lockRow(world.sql)) ?? {};
@@ -96,7 +96,7 @@ async function dieUnknowing(world: FaultyWorld, node: Served): Promise<number> {
   return token;
 }
 
-describeWithEmulator("a node that is killed before it gets the response to its take-over", () => {
+describeWithEmulator("a node that is killed before it gets the response to its takeover", () => {
   test("the next contender takes the lock over", () =>
     inFolder(async (folder) => {
       await using world = await faultyWorld();
@@ -107,7 +107,7 @@ describeWithEmulator("a node that is killed before it gets the response to its t
       await using next = await startContender(options);
       await until("the next one leads", () => next.lease.heldLease());
       const [token = 0] = next.tokens;
-      expect((token - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
+      expect((token - stranded) / 1_000).toBeGreaterThanOrEqual(takeoverAgeMs);
     }));
 
   test("after a restart at the same address the node does not lead until it has a new token", () =>
@@ -126,7 +126,7 @@ describeWithEmulator("a node that is killed before it gets the response to its t
         return null;
       });
       expect(followed).toBeGreaterThan(0);
-      expect((Number(status?.token) - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
+      expect((Number(status?.token) - stranded) / 1_000).toBeGreaterThanOrEqual(takeoverAgeMs);
     }));
 });
 

@@ -10,11 +10,11 @@ const LEASE_MS = 60_000;
 describeWithEmulator("old markers", () => {
   const { store, sql, contender } = useBoth();
 
-  /** Takes the lock over and releases it. Returns the take-over's marker. */
+  /** Takes the lock over and releases it. Returns the takeover's marker. */
   const takeAndRelease = async (): Promise<string> => {
     const expectedToken = (await store().lock.read(NAME))?.token ?? null;
-    const takeOver = { expectedToken, leaseMs: LEASE_MS, minAgeMs: LEASE_MS };
-    const { token } = await takeFence(store(), NAME, takeOver);
+    const takeover = { expectedToken, leaseMs: LEASE_MS, minAgeMs: LEASE_MS };
+    const { token } = await takeFence(store(), NAME, takeover);
     expect(await store().lock.release(NAME, token)).toBe("released");
     return markerName(NAME, expectedToken);
   };
@@ -26,7 +26,7 @@ describeWithEmulator("old markers", () => {
       at: ago(ms),
     });
 
-  test("Hedgerow's markers are deleted by the first take-over that comes two leases later", async () => {
+  test("Hedgerow's markers are deleted by the first takeover that comes two leases later", async () => {
     await insertGoRow(sql(), 10 * LEASE_MS);
     const first = await takeAndRelease();
     const second = await takeAndRelease();

@@ -16,7 +16,7 @@ describeWithEmulator("the lock's row tells who has taken it", () => {
   const { store, sql, contender } = useBoth();
   const isGoTerm = async () => (await store().lock.read(NAME))?.isGoTerm === true;
 
-  test("after Go's first insert and after its take-over, the term is Go's", async () => {
+  test("after Go's first insert and after its takeover, the term is Go's", async () => {
     const go = contender();
     await go.insertFirst();
     expect(await isGoTerm()).toBe(true);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { LockRow, TakeOver } from "../../../../../src/store/ports.ts";
+import type { LockRow, Takeover } from "../../../../../src/store/ports.ts";
 import { takeFence } from "../../../../contract/world.ts";
 import {
   finish,
@@ -31,8 +31,8 @@ const UNDECIDED: readonly GoStep[] = ["read the token", "inserted the marker"];
 describeWithEmulator("one lock with the Go system", () => {
   const { store, other, sql, contender } = useBoth();
 
-  /** A take-over by a contender that read `row`. `watchedHeartbeatId`: the heartbeat that it saw unchanged for a lease. */
-  const takeOver = (row: LockRow | null, watchedHeartbeatId?: string): TakeOver => ({
+  /** A takeover by a contender that read `row`. `watchedHeartbeatId`: the heartbeat that it saw unchanged for a lease. */
+  const takeOver = (row: LockRow | null, watchedHeartbeatId?: string): Takeover => ({
     name: NAME,
     writer: OUR_ID,
     leaseMs: GO_LEASE_MS,

@@ -11,7 +11,7 @@ import { faultyWorld, lockRow, startContender } from "../../../../kit/spanner/le
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
 const LEASE_MS = 1_000;
-/** The proxy finds the take-over by this text. */
+/** The proxy finds the takeover by this text. */
 const WRITER = "10.0.0.1:8080";
 const timing = leaseTiming(LEASE_MS);
 
@@ -19,7 +19,7 @@ const testInRealTime = realTimeTests(60_000);
 
 describeWithEmulator("a lease on Spanner", () => {
   testInRealTime(
-    "after the lost response to a take-over a node does not lead until it has a new token",
+    "after the lost response to a takeover a node does not lead until it has a new token",
     async () => {
       await using world = await faultyWorld();
       const { path, sql, proxy } = world;
@@ -28,7 +28,7 @@ describeWithEmulator("a lease on Spanner", () => {
       await using leader = await startContender({ path, host, writer: WRITER, leaseMs: LEASE_MS });
       await reply.passed;
       const stopwatch = new Stopwatch();
-      await until("the take-over is committed", () => lockRow(sql));
+      await until("the takeover is committed", () => lockRow(sql));
       const { writer, token: unknown = 0 } = (await lockRow(sql)) ?? {};
       expect(writer).toBe(WRITER);
       proxy.silence();
@@ -37,7 +37,7 @@ describeWithEmulator("a lease on Spanner", () => {
       const [token = 0] = leader.tokens;
       if (isReadLate && token === unknown)
         throw new Inconclusive("the row may have had the next token already");
-      expect((token - unknown) / 1_000).toBeGreaterThanOrEqual(timing.takeOverAgeMs);
+      expect((token - unknown) / 1_000).toBeGreaterThanOrEqual(timing.takeoverAgeMs);
       expect(leader.failures[0]).toStartWith("contend ");
       unlessStalled(stopwatch.read(), LEASE_MS / 2, () => expect(leader.tokens.length).toBe(1));
     },

@@ -7,13 +7,13 @@ import { LEASE_MS } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-test("a node hears of its take-over from another before the database responds: it still expires keys", () => {
+test("a node hears of its takeover from another before the database responds: it still expires keys", () => {
   const story = new LifetimeStory();
   const { cluster, observer } = story;
   const [former, ...others] = story.leaderFirst();
   cluster.storeFaults.lateMs = (_, what) => (what === "acquire answer" ? 200 : 0);
   cluster.crash(former);
-  story.until("the take-over is committed", 3 * LEASE_MS, () => observer.tokens.length === 2);
+  story.until("the takeover is committed", 3 * LEASE_MS, () => observer.tokens.length === 2);
   const hint = { address: observer.holder ?? "", token: observer.tokens[1] ?? 0, released: false };
   const reader = others.find(({ address }) => address !== hint.address) ?? former;
   const peers = cluster.network.peersOf(reader.address, reader.machine);

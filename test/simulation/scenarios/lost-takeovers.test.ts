@@ -1,4 +1,4 @@
-// Take-overs and releases of users' locks whose connections break, on a database with PostgreSQL's rules.
+// Takeovers and releases of users' locks whose connections break, on a database with PostgreSQL's rules.
 import { afterEach, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import * as unknownOutcomes from "../../../src/lease/unknown-outcomes.ts";
@@ -38,7 +38,7 @@ function losing<T>(message: string, begin: () => T): T {
 describe.each([
   ["shared", {}],
   ["single", { acquireFree: undefined }],
-])("%s take-overs whose responses are lost", (_, changes) => {
+])("%s takeovers whose responses are lost", (_, changes) => {
   test.each(["acquire", "tryAcquire"] as const)(
     "%s gets each lock, and counts its lease from the first send",
     (how) => {
@@ -73,12 +73,12 @@ function countGrants(): number {
     .length;
 }
 
-test("a take-over whose request is lost does not get the row of another caller at the same node", () => {
+test("a takeover whose request is lost does not get the row of another caller at the same node", () => {
   expect(countGrants()).toBe(1);
 });
 
-test("control: if all take-overs have the same id, both callers get the lock", () => {
-  using _ = spyOn(unknownOutcomes, "newTakeOverId").mockReturnValue(7);
+test("control: if all takeovers have the same id, both callers get the lock", () => {
+  using _ = spyOn(unknownOutcomes, "newTakeoverId").mockReturnValue(7);
   expect(countGrants()).toBe(2);
 });
 

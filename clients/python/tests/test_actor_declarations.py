@@ -125,6 +125,7 @@ from typing import Any, assert_type
 import hedgerow
 from hedgerow.testing import OfflineActor
 from shop import Hold, Sale, Show, Till
+from subscriptions import AsyncTrial, Subscription
 
 class Loose(Till):
     @hedgerow.method
@@ -156,12 +157,30 @@ async def use(cluster: hedgerow.Cluster, other: hedgerow.AsyncCluster, step: hed
     OfflineActor(Show).call(Show.reserve, 4)  # arg-type
     step.node.actor(Show, "7").call(Show.reserve, 4)  # arg-type
     Show().reserve(step, 4)  # arg-type
+
+async def bill(cluster: hedgerow.Cluster, other: hedgerow.AsyncCluster, step: hedgerow.Step) -> None:
+    assert_type(cluster.actor(Show, "7").with_id("a").call(Show.reserve, "A4"), Hold)
+    assert_type(await other.actor(Show, "7").with_id("a", 60).find_state(), Show | None)
+    assert_type([(id, show) for id, show in cluster.list_actors(Show)], list[tuple[str, Show]])
+    assert_type([each.state async for each in other.list_actors(Show)], list[Show])
+    assert_type(await AsyncTrial().end(step), None)
+    step.set_alarm(1, AsyncTrial.end)
+    step.cancel_alarm("retired")
+    step.alarm_time_of("retired")
+    step.set_alarm(1, Subscription.chrage)  # attr-defined
+    step.set_alarm(1, "charge")  # arg-type
+    step.set_alarm(1, Subscription.start)  # arg-type
+    step.set_alarm_at(step.time, Subscription.on_alarm)  # arg-type
+    step.cancel_alarm(Subscription.start)  # arg-type
+    cluster.actor(Subscription, "7").call(Subscription.charge)  # arg-type
+    OfflineActor(Subscription).ring_alarm(AsyncTrial.end)  # arg-type
+    hedgerow.alarm(Show.undeclared, attempts=1)  # call-overload
 """
 
 
 def test_mypy_finds_wrong_arguments_results_and_methods(tmp_path: Path) -> None:
     (program := tmp_path / "calls.py").write_text(CALLS)
-    command = [sys.executable, "-m", "mypy", "--strict", str(program), "tests/shop.py"]
+    command = [sys.executable, "-m", "mypy", "--strict", str(program), "tests/shop.py", "tests/subscriptions.py"]
     output = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, text=True).stdout
     errors = [line for line in output.splitlines() if ": error: " in line]
     found = {(int(line.split(":")[1]), line.rpartition("[")[2][:-1]) for line in errors}

@@ -66,6 +66,7 @@ from ._types import (
 if TYPE_CHECKING:
     from ._actors.decorators import Method, actor, method
     from ._actors.handles import ActorHandle, AsyncActorHandle
+    from ._actors.listing import ListedActor
     from ._async_cluster import AsyncCluster, connect_async
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
@@ -87,6 +88,7 @@ if TYPE_CHECKING:
     from ._spill.store import SpillReader, SpillStore, SpillWriter
     from ._spill.types import SpillBatch, SpillLimits, SpillStats, TierStats
     from ._states.key_state import KeyState
+    from ._states.named_alarms import Alarm, alarm
     from ._states.step import Step
     from ._tasks import Background
     from ._watches.async_subscription import AsyncSubscription
@@ -96,6 +98,7 @@ else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
         "ActorHandle": "._actors.handles",
+        "Alarm": "._states.named_alarms",
         "AsyncActorHandle": "._actors.handles",
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
@@ -113,6 +116,7 @@ else:
         "KeyState": "._states.key_state",
         "LeaderMessage": "._attach.types",
         "LeaderStreamContext": "._attach.types",
+        "ListedActor": "._actors.listing",
         "Message": "._attach.types",
         "Method": "._actors.decorators",
         "Mirror": "._watches.mirror",
@@ -131,6 +135,7 @@ else:
         "TierStats": "._spill.types",
         "Watch": "._cluster",
         "actor": "._actors.decorators",
+        "alarm": "._states.named_alarms",
         "attach": "._attach.cluster",
         "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
@@ -152,6 +157,7 @@ __version__ = "0.8.0"
 
 __all__ = [
     "ActorHandle",
+    "Alarm",
     "AlreadyHeldError",
     "AsyncActorHandle",
     "AsyncAttachedCluster",
@@ -186,6 +192,7 @@ __all__ = [
     "KeyState",
     "LeaderMessage",
     "LeaderStreamContext",
+    "ListedActor",
     "Member",
     "Message",
     "Method",
@@ -241,6 +248,7 @@ __all__ = [
     "WrongClusterError",
     "WrongNodeError",
     "actor",
+    "alarm",
     "attach",
     "attach_async",
     "connect",

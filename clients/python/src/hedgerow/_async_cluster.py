@@ -6,8 +6,10 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from typing import Self
 from zoneinfo import ZoneInfo
 
+from ._actors.declaration import declaration_of
 from ._actors.decorators import Actor
 from ._actors.handles import AsyncActorHandle
+from ._actors.listing import ListedActor, async_listed_actors
 from ._arguments import (
     Seconds,
     bytes_of,
@@ -41,6 +43,7 @@ from ._spill.remote_store import find_store, open_store
 from ._tasks import Background, BackgroundGroup
 from ._topics import topic_size_of
 from ._transport.broadcast import reply_reader
+from ._transport.call_with_id import call_id_of, send_call_with_id
 from ._transport.calls import Calls
 from ._transport.connection import Connection, File, Method, Token
 from ._transport.pages import async_pages, extend_history, history_request
@@ -511,16 +514,28 @@ class AsyncCluster:
         """
         return (await self._calls.call(Service.send, pb.SendRequest(data=bytes_of(data)), "at_most_once", timeout)).data
 
-    async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+    async def send_to_owner(
+        self,
+        key: str,
+        data: bytes | str,
+        *,
+        id: str | None = None,
+        id_ttl: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> bytes:
         """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
 
-        The errors are those of `Cluster.send_to_owner`.
+        The options and errors are those of `Cluster.send_to_owner`.
 
         Example:
             reply = await cluster.send_to_owner("customers/7", "hello")
         """
         check_type(str, key=key)
-        request = pb.SendToOwnerRequest(key=key, data=bytes_of(data))
+        data, callers = bytes_of(data), self._callers()
+        if call_id := call_id_of(id, id_ttl):
+            once = pb.SendToOwnerOnceRequest(key=key, data=data, callers=callers, id=call_id.id, id_ttl=call_id.ttl)
+            return await send_call_with_id(self._calls, once, timeout)
+        request = pb.SendToOwnerRequest(key=key, data=data, callers=callers)
         return (await self._calls.call(Service.send_to_owner, request, "at_most_once", timeout)).data
 
     def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> AsyncActorHandle[Actor]:
@@ -530,6 +545,18 @@ class AsyncCluster:
             price = await cluster.actor(Auction, "7").call(Auction.bid, "ann", 10)
         """
         return AsyncActorHandle(self, actor_type, id, timeout)
+
+    def list_actors(
+        self, actor_type: type[Actor], *, timeout: Seconds | None = None
+    ) -> AsyncIterator[ListedActor[Actor]]:
+        """Yields the id and state of each stored actor of a class, with the rules and errors of `Cluster.list_actors`.
+
+        Example:
+            async for id, auction in cluster.list_actors(Auction):
+                print(id, auction.price)
+        """
+        actor = declaration_of(actor_type)
+        return async_listed_actors(actor, lambda request: self._read(Service.list, request, timeout))
 
     async def broadcast(
         self,
@@ -698,6 +725,10 @@ class AsyncCluster:
 
     def _close_on_signal(self) -> None:
         self._signalled = add_async_client(self.close, lambda: self._schedules.longest_grace, self._calls.has_called)
+
+    def _callers(self) -> str | None:
+        """The callers of a message that the running code sends. Only the handler of an attached process has any."""
+        return None
 
     async def _read(
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None

@@ -10,8 +10,10 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar, cast
 from zoneinfo import ZoneInfo
 
+from ._actors.declaration import declaration_of
 from ._actors.decorators import Actor
 from ._actors.handles import ActorHandle
+from ._actors.listing import ListedActor, listed_actors
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._batches.inbox import Inbox
@@ -589,15 +591,28 @@ class Cluster:
         """
         return self._loop.run(self._async.send(data, timeout=timeout))
 
-    def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+    def send_to_owner(
+        self,
+        key: str,
+        data: bytes | str,
+        *,
+        id: str | None = None,
+        id_ttl: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> bytes:
         """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
 
-        The errors are those of `send`, and `unavailable` while the key has no owner.
+        The errors are those of `send`, and `unavailable` while the key has no owner. If the handlers of attached
+        processes wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
 
         Example:
             reply = cluster.send_to_owner("customers/7", "hello")
+
+        Args:
+            id: Makes the call safe to retry, by the rules of `ActorHandle.with_id`. The key must have a state prefix.
+            id_ttl: Time for which the id is remembered, from 1 second. Default: a day.
         """
-        return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout))
+        return self._loop.run(self._async.send_to_owner(key, data, id=id, id_ttl=id_ttl, timeout=timeout))
 
     def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
         """Returns the handle of one actor, whose key is the class's prefix and `id`. It sends nothing.
@@ -610,6 +625,21 @@ class Cluster:
             timeout: Timeout of each call and read of the handle. Default: the client's.
         """
         return ActorHandle(self, partial(Watch, self._loop), actor_type, id, timeout)
+
+    def list_actors(self, actor_type: type[Actor], *, timeout: Seconds | None = None) -> Iterator[ListedActor[Actor]]:
+        """Yields the id and state of each stored actor of a class, in the database's order of keys, as of one moment.
+
+        It reads a page at a time, and `timeout` applies to each page. A state that does not fit ends it with the error
+        of `ActorHandle.state`, which names the key.
+
+        A replaced state is kept for only a minute, so a longer loop over several pages may raise `expired`. For slow
+        work, collect the ids first.
+
+        Example:
+            for id, auction in cluster.list_actors(Auction):
+                print(id, auction.price)
+        """
+        return listed_actors(declaration_of(actor_type), lambda request: self._read(Service.list, request, timeout))
 
     def broadcast(
         self,

@@ -76,6 +76,8 @@ class HedgerowError(Exception):
     """For `data_lost` and `out_of_reach`: the indices of the affected records, if the node has named them."""
     _is_caused_by_block = False
     """Whether the cause of this timeout or loss is that this process was blocked."""
+    _is_from_node = False
+    """Whether a node has sent the error. The others come from a connection, a proxy or the client."""
 
     def __new__(cls, *arguments: Any, **options: Any) -> Self:
         if cls is not HedgerowError:
@@ -106,6 +108,7 @@ class HedgerowError(Exception):
         """Returns the error without its traceback, for raising it in several places."""
         copied = type(self)(self.code, self.message, self.current, self.key, self.retry_delay)
         copied.lost, copied._is_caused_by_block = self.lost, self._is_caused_by_block
+        copied._is_from_node = self._is_from_node
         return copied
 
 

@@ -13,10 +13,10 @@ from .._states.annotations import UnknownTypeError
 from .._states.converters import is_model
 from .._states.field_warnings import FieldWarnings
 from .._states.key_state import KeyState
+from .._states.named_alarms import check_alarm_handler, is_alarm
 from .._states.versions import Migrate, NewerStateError
 from .dispatch import MethodDispatcher
 from .method_json import MethodJson
-from .signatures import check_alarm_handler
 
 METHOD_NAME = "__hedgerow_method__"
 """Attribute of a declared function, with its name in messages."""
@@ -39,21 +39,23 @@ class ActorDeclaration:
         self.prefix = options.prefix
         self._kind = kind
         self._reader_warnings = FieldWarnings()
-        functions = _declared_functions(kind)
+        functions, alarms = _declared_methods(kind), _declared_functions(kind, is_alarm, "@hedgerow.alarm")
         on_alarm = getattr(kind, "on_alarm", None)
         dispatcher = MethodDispatcher()
-        on_message: Any = dispatcher.dispatch_async if _are_async(kind, functions, on_alarm) else dispatcher.dispatch
+        are_async = _are_async(kind, functions | alarms, on_alarm)
+        on_message: Any = dispatcher.dispatch_async if are_async else dispatcher.dispatch
         self.key_state: KeyState[Any, Any] = KeyState(
             kind,
             on_message=on_message,
             on_alarm=on_alarm,
+            alarms=alarms.values(),
             alarm_timeout=options.alarm_timeout,
             max_concurrent_alarms=options.max_concurrent_alarms,
             version=options.version,
             migrate=options.migrate,
         )
         if on_alarm is not None:
-            check_alarm_handler(kind, inspect.getattr_static(kind, "on_alarm"))
+            check_alarm_handler(f"{kind.__name__}.on_alarm", inspect.getattr_static(kind, "on_alarm"))
         self._methods: dict[object, MethodJson] = {}
         """By function, also by the overridden function of a base class."""
         for attribute, function in functions.items():
@@ -110,21 +112,32 @@ def _is_whole_dataclass(kind: type) -> bool:
     )
 
 
-def _declared_functions(kind: type) -> dict[str, Callable[..., object]]:
-    """The functions with `@hedgerow.method` by their attributes, with the inherited ones."""
+def _declared_methods(kind: type) -> dict[str, Callable[..., object]]:
+    functions = _declared_functions(kind, _is_method, "@hedgerow.method")
+    if not functions:
+        raise TypeError(f"{kind.__name__} has no method to call: put @hedgerow.method above at least one")
+    for name, function in functions.items():
+        if is_alarm(function):
+            raise TypeError(f"{kind.__name__}.{name} is a method and an alarm: remove one of its decorators")
+    return functions
+
+
+def _is_method(function: object) -> bool:
+    return isinstance(getattr(function, METHOD_NAME, None), str)
+
+
+def _declared_functions(kind: type, is_declared: Callable[[object], bool], decorator: str) -> dict[str, Any]:
+    """The functions with one decorator by their attributes, with the inherited ones."""
     attributes = {name: value for base in reversed(kind.__mro__) for name, value in vars(base).items()}
-    functions: dict[str, Callable[..., object]] = {}
+    functions: dict[str, Any] = {}
     for name, value in attributes.items():
-        inner = value.fget if isinstance(value, property) else getattr(value, "__func__", value)
-        if not isinstance(getattr(inner, METHOD_NAME, None), str):
+        if not is_declared(value.fget if isinstance(value, property) else getattr(value, "__func__", value)):
             continue
         if not inspect.isfunction(value):
             raise TypeError(f"{kind.__name__}.{name} is a {type(value).__name__}: make it a plain method")
         if name == "on_alarm":
-            raise TypeError(f"{kind.__name__}.on_alarm is only for the alarm: remove its @hedgerow.method")
+            raise TypeError(f"{kind.__name__}.on_alarm is only for the alarm without a name: remove its {decorator}")
         functions[name] = value
-    if not functions:
-        raise TypeError(f"{kind.__name__} has no method to call: put @hedgerow.method above at least one")
     return functions
 
 
@@ -133,5 +146,5 @@ def _are_async(kind: type, functions: dict[str, Callable[..., object]], on_alarm
     names = {is_async(function): name for name, function in handlers.items()}
     if len(names) > 1:
         problem = f"{kind.__name__}.{names[True]} is an async function, and {names[False]} is not"
-        raise TypeError(f"{problem}: use async def for all methods and on_alarm, or for none")
+        raise TypeError(f"{problem}: use async def for all methods and alarms, or for none")
     return True in names

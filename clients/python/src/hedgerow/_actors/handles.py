@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import threading
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, cast
+from typing import TYPE_CHECKING, Any, Generic, Self, cast
 
-from .._arguments import Seconds, seconds_of
+from .._arguments import Seconds, check_text, seconds_of
 from .._types import Entry
 from .._watches.async_watch import AsyncWatch
 from .declaration import declaration_of
@@ -27,6 +28,30 @@ class _Handle(Generic[Actor]):
         self._timeout = None if timeout is None else seconds_of("timeout", timeout)
         self.key = self._actor.key_of(id)
         """The actor's prefix and id."""
+        self._call_id: str | None = None
+        self._call_id_ttl: float | None = None
+
+    def with_id(self, id: str, ttl: Seconds | None = None) -> Self:
+        """Returns a handle whose call takes effect once, however often any process makes it. It sends nothing.
+
+        Each retry gets the first result or rejection, even after a delete of the actor. Failures are not remembered. So
+        after `timeout` or `outcome_unknown`, make the same call again. If the client's node fails, the client retries
+        once by itself.
+
+        The id belongs to this actor and to one call: another method or other arguments raise `conflict`. A result over
+        64 KiB raises `too_large`, and nothing is stored. A node before 0.8.0 raises `not_supported`.
+
+        Example:
+            subscription.with_id(event.id).call(Subscription.start)
+
+        Args:
+            id: At most 256 bytes, such as the id of a webhook's event.
+            ttl: Time for which the id is remembered, from 1 second. Default: a day.
+        """
+        check_text(id=id)
+        handle = copy.copy(self)
+        handle._call_id, handle._call_id_ttl = id, None if ttl is None else seconds_of("ttl", ttl, 1)
+        return handle
 
     def _state_of(self, entry: Entry | None) -> Actor:
         return cast(Actor, self._actor.state_of(self.key, None if entry is None else entry.value))
@@ -64,8 +89,11 @@ class ActorHandle(_Handle[Actor]):
             price = auction.call(Auction.bid, "ann", amount=10)
         """
         declared = self._actor.method_of(method)
+        message = declared.encode_call(args, kwargs)
         with translating_refusals(self.key):
-            reply = self._cluster.send_to_owner(self.key, declared.encode_call(args, kwargs), timeout=self._timeout)
+            reply = self._cluster.send_to_owner(
+                self.key, message, id=self._call_id, id_ttl=self._call_id_ttl, timeout=self._timeout
+            )
         return cast(Result, declared.decode_result(self.key, reply))
 
     def state(self) -> Actor:
@@ -77,6 +105,16 @@ class ActorHandle(_Handle[Actor]):
             print(auction.state().price)
         """
         return self._state_of(self._cluster.get(self.key, timeout=self._timeout))
+
+    def find_state(self) -> Actor | None:
+        """The same as `state`, but returns None if the actor has no stored state.
+
+        Example:
+            if (found := auction.find_state()) is None:
+                print("there is no such auction")
+        """
+        entry = self._cluster.get(self.key, timeout=self._timeout)
+        return None if entry is None else self._state_of(entry)
 
     def watch(self, *, until: threading.Event | None = None) -> Watch[Actor]:
         """Yields the current state, then each change. It ends with the errors of `state`.
@@ -108,7 +146,9 @@ class AsyncActorHandle(_Handle[Actor]):
         declared = self._actor.method_of(method)
         message = declared.encode_call(args, kwargs)
         with translating_refusals(self.key):
-            reply = await self._cluster.send_to_owner(self.key, message, timeout=self._timeout)
+            reply = await self._cluster.send_to_owner(
+                self.key, message, id=self._call_id, id_ttl=self._call_id_ttl, timeout=self._timeout
+            )
         return cast(Result, declared.decode_result(self.key, reply))
 
     async def state(self) -> Actor:
@@ -118,6 +158,16 @@ class AsyncActorHandle(_Handle[Actor]):
             print((await auction.state()).price)
         """
         return self._state_of(await self._cluster.get(self.key, timeout=self._timeout))
+
+    async def find_state(self) -> Actor | None:
+        """The same as `state`, but returns None if the actor has no stored state.
+
+        Example:
+            if (found := await auction.find_state()) is None:
+                print("there is no such auction")
+        """
+        entry = await self._cluster.get(self.key, timeout=self._timeout)
+        return None if entry is None else self._state_of(entry)
 
     def watch(self, *, until: asyncio.Event | None = None) -> AsyncWatch[Actor]:
         """Yields the current state, then each change. It may skip states, and never raises `expired`.

@@ -10,6 +10,7 @@ from typing import Any, Generic, cast
 from .._arguments import Seconds, seconds_of
 from .._errors import HandlerFailedError
 from .._log import logger
+from .._states.named_alarms import Alarm
 from .._states.offline_key import OfflineKey
 from .declaration import declaration_of
 from .decorators import Actor, Arguments, CalledMethod, Result
@@ -66,7 +67,7 @@ class OfflineActor(Generic[Actor]):
 
     @property
     def alarm_time(self) -> datetime | None:
-        """The time of the pending alarm. None if the actor has no alarm."""
+        """The time of the alarm without a name. None if it is not pending."""
         return cast(datetime | None, self._offline.alarm_time)
 
     @property
@@ -82,6 +83,22 @@ class OfflineActor(Generic[Actor]):
         """
         return cast(Actor, self._actor.state_of(self.key, self.stored))
 
+    def find_state(self) -> Actor | None:
+        """The same as `state`, but returns None if the actor has no stored state.
+
+        Example:
+            assert auction.find_state() is None
+        """
+        return None if self.stored is None else self.state()
+
+    def alarm_time_of(self, alarm: Alarm[Actor, object] | str) -> datetime | None:
+        """Returns the time of a named alarm, or None if it is not pending. Raises ValueError for an undeclared one.
+
+        Example:
+            assert subscription.alarm_time_of(Subscription.charge) == subscription.time + timedelta(days=14)
+        """
+        return cast(datetime | None, self._offline.alarm_time_of(alarm))
+
     def advance(self, delay: Seconds) -> None:
         """Moves `time` forward. An alarm that becomes due fires at the next `call` or `ring_alarm`.
 
@@ -93,9 +110,9 @@ class OfflineActor(Generic[Actor]):
     def call(
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
-        """Runs a method, and stores its changes. As on a node, one attempt of a due alarm runs first.
+        """Runs a method, and stores its changes. As on a node, one attempt of each due alarm runs first.
 
-        That attempt's error is only logged. The cause of a `HandlerFailedError` is the method's own error.
+        The errors of those attempts are only logged. The cause of a `HandlerFailedError` is the method's own error.
 
         Example:
             assert auction.call(Auction.bid, "ann", 10) == 10
@@ -105,9 +122,9 @@ class OfflineActor(Generic[Actor]):
             return asyncio.run(self.call_async(method, *args, **kwargs))
         declared = self._actor.method_of(method)
         message = declared.encode_call(args, kwargs)
-        if self._is_alarm_due():
-            with self._logging_failure():
-                self._offline.ring_alarm()
+        for name in self._offline._due_alarms():
+            with self._logging_failure(name):
+                self._offline._ring(name)
         with translating_refusals(self.key):
             return cast(Result, declared.decode_result(self.key, self._offline.send(message)))
 
@@ -123,44 +140,44 @@ class OfflineActor(Generic[Actor]):
             return self.call(method, *args, **kwargs)
         declared = self._actor.method_of(method)
         message = declared.encode_call(args, kwargs)
-        if self._is_alarm_due():
-            with self._logging_failure():
-                await self._offline.ring_alarm()
+        for name in self._offline._due_alarms():
+            with self._logging_failure(name):
+                await self._offline._ring(name)
         with translating_refusals(self.key):
             return cast(Result, declared.decode_result(self.key, await self._offline.send(message)))
 
-    def ring_alarm(self) -> None:
-        """Runs one attempt of `on_alarm`, and stores its changes. `time` advances to the alarm's, if that is later.
+    def ring_alarm(self, alarm: Alarm[Actor, object] | str | None = None) -> None:
+        """Runs one attempt of `alarm`, or else of the earliest alarm, and stores its changes.
 
-        Raises `NotFoundError` if the actor has no alarm. After a `HandlerFailedError` the alarm is still pending.
+        `time` advances to the alarm's, if that is later. Raises `NotFoundError` if the actor has no such alarm. After a
+        `HandlerFailedError` the alarm is still pending, without a pause or a limit of attempts.
 
         Example:
             auction.ring_alarm()
+            subscription.ring_alarm(Subscription.charge)
         """
         if self._actor.key_state._is_async:
             _check_no_loop("ring_alarm")
-            asyncio.run(self._offline.ring_alarm())
+            asyncio.run(self._offline.ring_alarm(alarm))
         else:
-            self._offline.ring_alarm()
+            self._offline.ring_alarm(alarm)
 
-    async def ring_alarm_async(self) -> None:
+    async def ring_alarm_async(self, alarm: Alarm[Actor, object] | str | None = None) -> None:
         """The same as `ring_alarm`, on the running event loop.
 
         Example:
             await auction.ring_alarm_async()
         """
-        if inspect.isawaitable(attempt := self._offline.ring_alarm()):
+        if inspect.isawaitable(attempt := self._offline.ring_alarm(alarm)):
             await attempt
 
-    def _is_alarm_due(self) -> bool:
-        return self.alarm_time is not None and self.alarm_time <= self.time
-
     @contextmanager
-    def _logging_failure(self) -> Iterator[None]:
+    def _logging_failure(self, name: str) -> Iterator[None]:
         try:
             yield
         except HandlerFailedError as error:
-            logger.warning("the due alarm of %r has failed: %s", self.key, error.message, exc_info=error.__cause__)
+            alarm = f"the due alarm {name}".rstrip()
+            logger.warning("%s of %r has failed: %s", alarm, self.key, error.message, exc_info=error.__cause__)
 
 
 def _check_no_loop(name: str) -> None:

@@ -34,15 +34,6 @@ def sender_signature(kind: type, function: Callable[..., object]) -> Signature:
     return signature.replace(parameters=parameters[2:])
 
 
-def check_alarm_handler(kind: type, function: Any) -> None:
-    try:
-        if not inspect.isfunction(function):
-            raise TypeError
-        signature_of(function).bind(None, None)
-    except TypeError:
-        raise TypeError(f"{kind.__name__}.on_alarm has other parameters: take self, step: hedgerow.Step") from None
-
-
 def value_type_for(kind: type, function: Callable[..., object], annotation: object, whole: str) -> ValueType:
     """Raises TypeError, which names the parameter or result as `whole`."""
     try:

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, S
 from functools import partial
 from typing import Any, Self
 
-from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
+from .._arguments import Seconds, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
 from .._batches.iterators import AsyncStream
 from .._from_wire import members_of
@@ -314,18 +314,6 @@ class AsyncAttachedCluster(AsyncCluster):
         response = await self._read(Service.look_up_sharder, lookup_request(key, count, for_reading), timeout)
         return members_of(response.members)
 
-    async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
-        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
-
-        If handlers wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
-
-        Example:
-            reply = await node.send_to_owner("customers/7", "hello")
-        """
-        check_type(str, key=key)
-        request = pb.SendToOwnerRequest(key=key, data=bytes_of(data), callers=current_callers(self._facade) or None)
-        return (await self._calls.call(Service.send_to_owner, request, "at_most_once", timeout)).data
-
     async def wait_closed(self) -> None:
         """Waits until the client is closed. If the program has no handler for SIGTERM, that closes it and exits.
 
@@ -338,6 +326,9 @@ class AsyncAttachedCluster(AsyncCluster):
         if not self._calls.closed.is_set():
             await self.close()
             raise SystemExit
+
+    def _callers(self) -> str | None:
+        return current_callers(self._facade) or None
 
     def _member_at(self, address: str) -> Member | None:
         """Returns None for the empty address. The process may not know a new member yet. Any thread may call it."""

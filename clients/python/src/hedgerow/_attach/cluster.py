@@ -312,16 +312,6 @@ class AttachedCluster(Cluster):
         """
         return members_of(self._read(Service.look_up_sharder, lookup_request(key, count, for_reading), timeout).members)
 
-    def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
-        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
-
-        If handlers wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
-
-        Example:
-            reply = node.send_to_owner("customers/7", "hello")
-        """
-        return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout))
-
     def wait_closed(self) -> None:
         """Waits until the client is closed, or for Ctrl-C. If the program has no handler for SIGTERM, that exits.
 

@@ -174,6 +174,8 @@ class HandlerCall:
         """The handler's name in errors."""
         if self.delivery.step is None:
             return self._handler.name
+        if name := self.delivery.step.alarm_name:
+            return f"the alarm {name} of {self.delivery.key!r}"
         return f"{'on_alarm' if self._is_alarm else 'on_message'} of {self.delivery.key!r}"
 
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:

@@ -69,6 +69,8 @@ def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) 
     for handler in handlers:
         if not node.runs_steps:
             return "has a release before 0.6.0, which runs no key_states"
+        if handler.declaration.named_alarms is not None and not node.runs_named_alarms:
+            return "has a release before 0.8.0, which runs no named alarms"
         if handler.declaration.max_concurrent_alarms and not node.checks_state_versions:
             return "has a release before 0.7.0, which ignores max_concurrent_alarms"
         if handler.declaration.version > 1 and not node.checks_state_versions:
@@ -81,7 +83,8 @@ def _check_key_state(what: str, key_state: object, is_async: bool) -> None:
         raise TypeError(f"{what} is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")
     if is_async and not key_state._is_async:
         raise TypeError(f"{what} has plain functions, which block the loop: use async def, or hedgerow.attach()")
-    if not is_async and any(map(inspect.iscoroutinefunction, (key_state._on_message, key_state._on_alarm))):
+    functions = (key_state._on_message, key_state._on_alarm, *key_state._alarms.values())
+    if not is_async and any(map(inspect.iscoroutinefunction, functions)):
         raise TypeError(f"{what} has async functions: pass plain ones, or use hedgerow.attach_async()")
 
 
@@ -89,12 +92,14 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
     option, _, prefix, key_state = declared
     runner = StepRunner(key_state)
     run: Callable[[StepRequest], object] = runner.run_async if is_async else runner.run
+    named = [pb.NamedAlarmHandler(**each._alarm_policy._asdict()) for each in key_state._alarms.values()]
     declaration = pb.StateHandler(
         prefix=prefix,
         handles_alarm=key_state._on_alarm is not None,
         alarm_timeout_ms=math.ceil((key_state._alarm_timeout or 0) * 1000),
         max_concurrent_alarms=key_state._max_concurrent_alarms or 0,
         version=key_state._json.versions.version,
+        named_alarms=pb.NamedAlarmHandlers(handlers=named) if named else None,
     )
     return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration)
 
@@ -106,7 +111,12 @@ def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
     data = None if step.is_alarm else delivery.data
     alarm_time = None if step.alarm_time is None else time_of(step.alarm_time)
     time = time_of_ms(step.time_ms) if step.has_field("time_ms") else None
-    return StepRequest(message.key, state, data, message.attempt, alarm_time, message.lost, lambda: message._node, time)
+    named = step.named_alarms
+    named_times = None if named is None else {each.name: time_of_ms(each.at_ms) for each in named.times}
+    key, attempt, lost = message.key, message.attempt, message.lost
+    return StepRequest(
+        key, state, data, attempt, alarm_time, lost, lambda: message._node, time, step.alarm_name, named_times
+    )
 
 
 def _fail_step(delivery: pb.Delivery, _: object) -> None:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Generic, TypeVar, overload
 
 from .._arguments import Seconds, check_callable, check_optional_callable, check_type, seconds_of
 from .._handler_reply import HandlerReply
 from .._runtime.callbacks import is_async
 from .._types import Event
+from .named_alarms import MAX_ALARM_TIMEOUT, Alarm, alarms_by_name
 from .state_json import StateJson
 from .step import Step
 from .versions import Migrate, StateVersions
@@ -18,15 +19,13 @@ from .versions import Migrate, StateVersions
 State = TypeVar("State")
 _Given = TypeVar("_Given")
 
-_MAX_ALARM_TIMEOUT = 2_147_483.647
-"""Seconds. The longest delay of a node's timer."""
 _MAX_CONCURRENT_ALARMS = 192
 
 
 class KeyState(Generic[State, Event]):
-    """The handlers for the keys under one prefix, for `key_states` of `attach`. Each key has one state and one alarm.
+    """The handlers for the keys under one prefix, for `key_states` of `attach`. Each key has one state, and its alarms.
 
-    A handler changes the state in place. The node stores the state and the alarm together before it replies. If the
+    A handler changes the state in place. The node stores the state and the alarms together before it replies. If the
     handler raises an error, nothing changes. With async handlers its type is `KeyState[Game, asyncio.Event]`.
 
     Raises TypeError, with the field's name, for a type whose states cannot be stored as JSON.
@@ -44,8 +43,9 @@ class KeyState(Generic[State, Event]):
             defaults, and so do the fields that a stored state lacks. A step stores those that vary, as `uuid4` does.
         on_message: Handles a message of `send_to_owner`, and returns the reply. Raise `Rejected` to refuse the message.
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
+        alarms: Further alarms, each with its own time and attempts: functions with `@hedgerow.alarm`.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
-        max_concurrent_alarms: Maximum calls of `on_alarm` that run at once in this process, up to the default of 192.
+        max_concurrent_alarms: Maximum alarms that run at once in this process, up to the default of 192.
             If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
         version: Version of the state's type. Raise it when you rename or remove a field. A handler never gets a state
             of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
@@ -60,6 +60,7 @@ class KeyState(Generic[State, Event]):
         *,
         on_message: Callable[[_Given, bytes, Step[threading.Event]], HandlerReply],
         on_alarm: Callable[[_Given, Step[threading.Event]], object] | None = None,
+        alarms: Iterable[Alarm[_Given, object]] = (),
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
         version: int = 1,
@@ -72,6 +73,7 @@ class KeyState(Generic[State, Event]):
         *,
         on_message: Callable[[_Given, bytes, Step[asyncio.Event]], Awaitable[HandlerReply]],
         on_alarm: Callable[[_Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
+        alarms: Iterable[Alarm[_Given, Awaitable[object]]] = (),
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
         version: int = 1,
@@ -83,6 +85,7 @@ class KeyState(Generic[State, Event]):
         *,
         on_message: Callable[[Any, bytes, Any], object],
         on_alarm: Callable[[Any, Any], object] | None = None,
+        alarms: Iterable[Alarm[Any, object]] = (),
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
         version: int = 1,
@@ -91,25 +94,28 @@ class KeyState(Generic[State, Event]):
         check_callable(on_message=on_message)
         check_optional_callable(on_alarm=on_alarm)
         self._is_async = is_async(on_message)
-        if on_alarm is not None and is_async(on_alarm) != self._is_async:
-            raise TypeError("only one of on_message and on_alarm is an async function: use async def for both or none")
+        self._alarms = alarms_by_name(alarms)
+        for name, handler in [("on_alarm", on_alarm), *self._alarms.items()]:
+            if handler is not None and is_async(handler) != self._is_async:
+                problem = f"only one of on_message and {name} is an async function"
+                raise TypeError(f"{problem}: use async def for both or none")
         if on_alarm is None and alarm_timeout is not None:
             raise ValueError("alarm_timeout has no effect without on_alarm: add that handler, or remove the timeout")
-        _check_alarm_limit(max_concurrent_alarms, on_alarm)
+        _check_alarm_limit(max_concurrent_alarms, on_alarm is not None or bool(self._alarms))
         self._max_concurrent_alarms = max_concurrent_alarms
         self._on_message = on_message
         self._on_alarm = on_alarm
         self._alarm_timeout = (
-            None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=_MAX_ALARM_TIMEOUT)
+            None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=MAX_ALARM_TIMEOUT)
         )
         self._json = StateJson(state_type, StateVersions(version, migrate))
 
 
-def _check_alarm_limit(limit: int | None, on_alarm: object) -> None:
+def _check_alarm_limit(limit: int | None, has_alarms: bool) -> None:
     if limit is None:
         return
     check_type(int, max_concurrent_alarms=limit)
-    if on_alarm is None:
+    if not has_alarms:
         raise ValueError("max_concurrent_alarms has no effect without on_alarm: add that handler, or remove the limit")
     if not 1 <= limit <= _MAX_CONCURRENT_ALARMS:
         raise ValueError(f"max_concurrent_alarms is {limit}: pass 1 to {_MAX_CONCURRENT_ALARMS}")

@@ -18,12 +18,15 @@ from .._handler_reply import bytes_of_reply
 from .._rejected import rejection_of
 from .._types import Event
 from .key_state import KeyState, State
+from .named_alarms import Alarm, any_name_of
+from .step import PLAIN_ALARM
 from .step_runner import StepRequest, StepResult, StepRunner
 from .versions import NewerStateError
 
 
 @dataclass
-class _Alarm:
+class _PendingAlarm:
+    name: str
     delay: float
     time: datetime
     shown_time: datetime
@@ -68,7 +71,8 @@ class OfflineKey(Generic[State, Event]):
         self._is_async = key_state._is_async
         self._runner = StepRunner(key_state)
         self._stored = state if state is None or isinstance(state, str) else self._json.dump(key, state)
-        self._alarm: _Alarm | None = None
+        self._alarm_names = key_state._alarms.keys()
+        self._alarms: dict[str, _PendingAlarm] = {}
         self._turn = threading.Lock()
         self._time: datetime | None = None
         self._is_time_set = False
@@ -96,13 +100,21 @@ class OfflineKey(Generic[State, Event]):
 
     @property
     def alarm_in(self) -> float | None:
-        """The delay of the pending alarm in seconds, as given to `set_alarm`. None if the key has no alarm."""
-        return None if self._alarm is None else self._alarm.delay
+        """The delay of the alarm without a name in seconds, as given to `set_alarm`. None if it is not pending."""
+        return None if (alarm := self._alarms.get(PLAIN_ALARM)) is None else alarm.delay
 
     @property
     def alarm_time(self) -> datetime | None:
-        """The time of the pending alarm. None if the key has no alarm."""
-        return None if self._alarm is None else self._alarm.time
+        """The time of the alarm without a name. None if it is not pending."""
+        return None if (alarm := self._alarms.get(PLAIN_ALARM)) is None else alarm.time
+
+    def alarm_time_of(self, alarm: Alarm[State, object] | str) -> datetime | None:
+        """Returns the time of a named alarm, or None if it is not pending. Raises ValueError for an undeclared one.
+
+        Example:
+            assert key.alarm_time_of(forfeit) == key.time + timedelta(minutes=5)
+        """
+        return None if (pending := self._alarms.get(self._declared_name_of(alarm))) is None else pending.time
 
     @overload
     def send(self: OfflineKey[Any, threading.Event], data: bytes | str) -> bytes: ...
@@ -119,43 +131,74 @@ class OfflineKey(Generic[State, Event]):
         return self._run_async(bytes_of(data)) if self._is_async else self._run(bytes_of(data))
 
     @overload
-    def ring_alarm(self: OfflineKey[Any, threading.Event]) -> None: ...
+    def ring_alarm(self: OfflineKey[Any, threading.Event], alarm: Alarm[State, object] | str | None = None) -> None: ...
     @overload
-    def ring_alarm(self: OfflineKey[Any, asyncio.Event]) -> Coroutine[Any, Any, None]: ...
-    def ring_alarm(self) -> object:
-        """Runs one attempt of `on_alarm`, and stores its changes. `time` advances to the alarm's, if that is later.
+    def ring_alarm(
+        self: OfflineKey[Any, asyncio.Event], alarm: Alarm[State, object] | str | None = None
+    ) -> Coroutine[Any, Any, None]: ...
+    def ring_alarm(self, alarm: Alarm[State, object] | str | None = None) -> object:
+        """Runs one attempt of `alarm`, or else of the earliest alarm, and stores its changes.
 
-        Raises `NotFoundError` if the key has no alarm. After a `HandlerFailedError` the alarm is still pending.
+        `time` advances to the alarm's, if that is later. Raises `NotFoundError` if the key has no such alarm. After a
+        `HandlerFailedError` the alarm is still pending.
 
         Example:
             key.ring_alarm()
         """
-        return self._run_async(None) if self._is_async else self._run(None)
+        return self._ring(None if alarm is None else self._declared_name_of(alarm))
 
-    def _run(self, data: bytes | None) -> bytes | None:
-        with self._step(data, threading.Event()) as request:
+    def _ring(self, name: str | None) -> Any:
+        return self._run_async(None, name) if self._is_async else self._run(None, name)
+
+    def _due_alarms(self) -> Iterator[str]:
+        """Yields the names of the alarms that are due now, unless the step of an earlier one moves them."""
+        for name in [each.name for each in self._alarms_in_order() if each.time <= self.time]:
+            if (alarm := self._alarms.get(name)) and alarm.time <= self.time:
+                yield name
+
+    def _alarms_in_order(self) -> list[_PendingAlarm]:
+        return sorted(self._alarms.values(), key=lambda alarm: (alarm.time, alarm.name))
+
+    def _declared_name_of(self, alarm: Alarm[State, object] | str) -> str:
+        """A test would take a wrong name for an alarm that is not pending."""
+        if (name := any_name_of(alarm)) not in self._alarm_names:
+            raise ValueError(f"{self._key!r} declares no alarm {name!r}: correct the name")
+        return name
+
+    def _pending_alarm(self, name: str | None) -> _PendingAlarm:
+        """Without a name it is the earliest."""
+        for alarm in self._alarms_in_order():
+            if name in (None, alarm.name):
+                return alarm
+        problem = f"{self._key!r} has no alarm {name!r}" if name else f"{self._key!r} has no alarm"
+        raise HedgerowError("not_found", f"{problem}: send a message whose step sets one")
+
+    def _run(self, data: bytes | None, alarm_name: str | None = None) -> bytes | None:
+        with self._step(data, alarm_name, threading.Event()) as request:
             return self._commit(request, self._runner.run(request))
 
-    async def _run_async(self, data: bytes | None) -> bytes | None:
-        with self._step(data, asyncio.Event()) as request:
+    async def _run_async(self, data: bytes | None, alarm_name: str | None = None) -> bytes | None:
+        with self._step(data, alarm_name, asyncio.Event()) as request:
             return self._commit(request, await self._runner.run_async(request))
 
     @contextmanager
-    def _step(self, data: bytes | None, lost: object) -> Iterator[StepRequest]:
+    def _step(self, data: bytes | None, alarm_name: str | None, lost: object) -> Iterator[StepRequest]:
         """Takes the key's turn, and translates the errors of the block into those of a sender."""
-        alarm = self._alarm
-        if data is None and alarm is None:
-            raise HedgerowError("not_found", f"{self._key!r} has no alarm: send a message whose step sets one")
+        firing = self._pending_alarm(alarm_name) if data is None else None
         if not self._turn.acquire(blocking=False):
             raise RuntimeError(f"a step of {self._key!r} is running: wait for its end")
-        attempt = 1
-        if data is None and alarm is not None:
-            attempt = alarm.attempts = alarm.attempts + 1
-            if alarm.time > self.time:
-                self._time = alarm.time
-        alarm_time = None if alarm is None else alarm.shown_time
+        attempt, name = 1, PLAIN_ALARM
+        if firing is not None:
+            firing.attempts += 1
+            attempt, name = firing.attempts, firing.name
+            if firing.time > self.time:
+                self._time = firing.time
+        times = {each.name: each.shown_time for each in self._alarms.values() if each is not firing}
+        alarm_time = times.pop(PLAIN_ALARM, None)
         try:
-            yield StepRequest(self._key, self._stored, data, attempt, alarm_time, lost, self._get_node, self.time)
+            yield StepRequest(
+                self._key, self._stored, data, attempt, alarm_time, lost, self._get_node, self.time, name, times
+            )
         except NewerStateError as error:
             raise HedgerowError("no_handler", str(error)) from None
         except Exception as error:
@@ -172,20 +215,30 @@ class OfflineKey(Generic[State, Event]):
             raise TypeError(f"the handler has a bad reply: {problem}") from None
         if change.delete:
             self._stored = None
+            self._alarms.clear()
         elif change.has_field("state"):
             self._stored = change.state
-        if change.has_field("alarm_in_ms"):
-            self._alarm = self._alarm_of(change, request.time or self.time)
-        elif change.delete or change.cancel_alarm or request.data is None:
-            self._alarm = None
+        if request.data is None:
+            self._alarms.pop(request.alarm_name, None)
+        now = request.time or self.time
+        self._change_alarm(PLAIN_ALARM, change, now)
+        for each in () if change.named_alarms is None else change.named_alarms.changes:
+            self._change_alarm(each.name, each, now)
         return None if request.data is None else reply
 
-    def _alarm_of(self, change: pb.StepChange, now: datetime) -> _Alarm:
+    def _change_alarm(self, name: str, change: pb.StepChange | pb.NamedAlarmChange, now: datetime) -> None:
+        if change.cancel_alarm:
+            self._alarms.pop(name, None)
+        if not change.has_field("alarm_in_ms"):
+            return
         delay = timedelta(milliseconds=change.alarm_in_ms)
+        time, shown_time = now + delay, (now if self._is_time_set else datetime.now(UTC)) + delay
         if change.has_field("alarm_at_ms"):
-            time = max(now, time_of_ms(change.alarm_at_ms))
-            return _Alarm(delay.total_seconds(), time, time)
-        return _Alarm(delay.total_seconds(), now + delay, (now if self._is_time_set else datetime.now(UTC)) + delay)
+            time = shown_time = max(now, time_of_ms(change.alarm_at_ms))
+        # As on a node, a due time keeps the count of a named alarm's attempts.
+        replaced = self._alarms.get(name) if name != PLAIN_ALARM and not delay else None
+        attempts = 0 if replaced is None else replaced.attempts
+        self._alarms[name] = _PendingAlarm(name, delay.total_seconds(), time, shown_time, attempts)
 
     def _get_node(self) -> object:
         if self._node is None:

@@ -1,7 +1,7 @@
 """Runs the steps of one `KeyState`: in an attached process, and in `OfflineKey`."""
 
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
@@ -9,7 +9,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .field_warnings import FieldWarnings
 from .key_state import KeyState
 from .state_json import LoadedState
-from .step import Step
+from .step import PLAIN_ALARM, AlarmRequest, Step
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _MILLISECOND = timedelta(milliseconds=1)
@@ -20,13 +20,16 @@ class StepRequest(NamedTuple):
     state: str | None
     """The key's stored value. None if the key has no state."""
     data: bytes | None
-    """The message. None if the alarm rings."""
+    """The message. None if an alarm fires."""
     attempt: int
     alarm_time: datetime | None
     lost: Any
     get_node: Callable[[], object]
     time: datetime | None
     """None if an older node has sent none."""
+    alarm_name: str = PLAIN_ALARM
+    """The alarm that fires, if there is no message."""
+    named_alarm_times: Mapping[str, datetime] | None = None
 
 
 class StepResult(NamedTuple):
@@ -62,9 +65,11 @@ class StepRunner:
         return self._result_of(request, loaded, step, returned)
 
     def _begin(self, request: StepRequest) -> tuple[LoadedState, Step[Any]]:
-        key, state, data, attempt, alarm_time, lost, get_node, time = request
-        handles_alarm = self._handlers._on_alarm is not None
-        step = Step(key, attempt, None if data is None else alarm_time, lost, get_node, handles_alarm, time)
+        key, state, data, attempt, alarm_time, lost, get_node, time, alarm_name, named_times = request
+        if data is None and alarm_name == PLAIN_ALARM:
+            alarm_time = None
+        handles_alarm, names = self._handlers._on_alarm is not None, self._handlers._alarms
+        step = Step(key, attempt, alarm_time, lost, get_node, handles_alarm, time, names, named_times)
         loaded = self._json.load(key, state)
         self._json.check_stored_fields(key, loaded, self._warnings)
         return loaded, step
@@ -72,6 +77,10 @@ class StepRunner:
     def _call_handler(self, request: StepRequest, loaded: LoadedState, step: Step[Any]) -> object:
         if request.data is not None:
             return self._handlers._on_message(loaded.value, request.data, step)
+        if (name := request.alarm_name) != PLAIN_ALARM:
+            if name not in self._handlers._alarms:
+                raise RuntimeError(f"the alarm {name!r} of {request.key!r} has no handler: add it with @hedgerow.alarm")
+            return self._handlers._alarms[name](loaded.value, step)
         if self._handlers._on_alarm is None:
             raise RuntimeError(f"the alarm of {request.key!r} has no handler: pass on_alarm to KeyState")
         return self._handlers._on_alarm(loaded.value, step)
@@ -79,22 +88,39 @@ class StepRunner:
     def _result_of(self, request: StepRequest, loaded: LoadedState, step: Step[Any], returned: object) -> StepResult:
         # A coroutine has not run, so it must fail as a bad reply.
         reply = returned if request.data is not None or inspect.iscoroutine(returned) else None
-        if step._request == "delete":
+        if step._deletes:
             return StepResult(reply, pb.StepChange(delete=True))
         state = self._json.dump_changed(request.key, loaded, self._warnings)
-        sets_alarm = isinstance(step._request, float | datetime)
-        if state is None and request.state is None and sets_alarm:  # the node drops an alarm without a state
+        if state is None and request.state is None and _sets_alarm(step):  # the node drops an alarm without a state
             state = self._json.dump(request.key, loaded.value)
         if state is None and request.state is None:
             self._json.check_defaults(request.key, loaded, self._warnings)
         return StepResult(reply, _change_of(state, step))
 
 
+def _sets_alarm(step: Step[Any]) -> bool:
+    return any(each != "cancel" for each in step._alarm_requests.values())
+
+
 def _change_of(state: str | None, step: Step[Any]) -> pb.StepChange:
-    if isinstance(step._request, float):
-        return pb.StepChange(state=state, alarm_in_ms=step._request * 1000)
-    if not isinstance(step._request, datetime):
-        return pb.StepChange(state=state, cancel_alarm=step._request == "cancel")
-    at_ms = max(0, -((_EPOCH - step._request) // _MILLISECOND))  # rounded up, so the alarm is never early
-    in_ms = max(0, at_ms - (step.time - _EPOCH) / _MILLISECOND)  # for an older node
-    return pb.StepChange(state=state, alarm_at_ms=float(at_ms), alarm_in_ms=float(in_ms))
+    change, named = pb.StepChange(state=state), []
+    for name, request in step._alarm_requests.items():
+        if name == PLAIN_ALARM:
+            _write_request(change, request, step.time)
+        else:
+            named.append(pb.NamedAlarmChange(name=name))
+            _write_request(named[-1], request, step.time)
+    if named:
+        change.named_alarms = pb.NamedAlarmChanges(changes=named)
+    return change
+
+
+def _write_request(change: pb.StepChange | pb.NamedAlarmChange, request: AlarmRequest, now: datetime) -> None:
+    if isinstance(request, datetime):
+        at_ms = max(0, -((_EPOCH - request) // _MILLISECOND))  # rounded up, so the alarm is never early
+        change.alarm_at_ms = float(at_ms)
+        change.alarm_in_ms = max(0.0, at_ms - (now - _EPOCH) / _MILLISECOND)  # for an older node
+    elif request == "cancel":
+        change.cancel_alarm = True
+    else:
+        change.alarm_in_ms = request * 1000

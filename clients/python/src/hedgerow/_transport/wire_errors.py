@@ -132,6 +132,7 @@ def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> He
         return None
     current = detail.current if detail.has_field("current") else None
     error = HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+    error._is_from_node = True
     if detail.lost is not None:
         error.lost = range(detail.lost.from_, detail.lost.to)
     if isinstance(error, RejectedError) and detail.rejection is not None:

@@ -1,0 +1,174 @@
+"""The declaration of named alarms, with their retry policies."""
+
+from __future__ import annotations
+
+import inspect
+import re
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, TypeVar, overload
+
+from .._arguments import Seconds, check_callable, check_type, seconds_of
+from .hints import signature_of
+
+if TYPE_CHECKING:
+    from .step import Step
+
+MAX_ALARM_TIMEOUT = 2_147_483.647
+"""Seconds. The longest delay of a node's timer."""
+_MAX_ATTEMPTS = 2**31 - 1
+_MAX_NAMED_ALARMS = 16
+_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,63}")
+_POLICY = "_alarm_policy"
+"""Attribute of a declared function."""
+
+_State = TypeVar("_State")
+_Returned = TypeVar("_Returned")
+_State_contra = TypeVar("_State_contra", contravariant=True)
+_Returned_co = TypeVar("_Returned_co", covariant=True)
+
+
+class AlarmPolicy(NamedTuple):
+    """The fields of `NamedAlarmHandler`. None leaves an option to the node's default."""
+
+    name: str
+    attempts: int | None
+    first_pause_ms: int | None
+    longest_pause_ms: int | None
+    timeout_ms: int | None
+
+
+class Alarm(Protocol[_State_contra, _Returned_co]):
+    """The type of a function with `@hedgerow.alarm`. At run time it is that function.
+
+    Its parameters are the state's class, and None or the coroutine of an async function.
+    """
+
+    @property
+    def _alarm_policy(self) -> AlarmPolicy: ...
+    def __call__(self, state: _State_contra, step: Step[Any], /) -> _Returned_co: ...
+    @overload
+    def __get__(self, actor: None, owner: type, /) -> Self: ...
+    @overload
+    def __get__(self, actor: _State_contra, owner: type, /) -> Callable[[Step[Any]], _Returned_co]: ...
+
+
+class _AlarmDecorator(Protocol):
+    def __call__(self, function: Callable[[_State, Step[Any]], _Returned], /) -> Alarm[_State, _Returned]: ...
+
+
+@overload
+def alarm(function: Callable[[_State, Step[Any]], _Returned], /) -> Alarm[_State, _Returned]: ...
+@overload
+def alarm(
+    *,
+    attempts: int | None = None,
+    first_pause: Seconds | None = None,
+    longest_pause: Seconds | None = None,
+    timeout: Seconds | None = None,
+) -> _AlarmDecorator: ...
+def alarm(
+    function: object = None,
+    /,
+    *,
+    attempts: int | None = None,
+    first_pause: Seconds | None = None,
+    longest_pause: Seconds | None = None,
+    timeout: Seconds | None = None,
+) -> object:
+    """Declares a named alarm, which has its own time and attempts. The function's name is the alarm's.
+
+    It decorates a method of an actor, or a function for `alarms` of `KeyState`. A step sets the alarm by passing that
+    function to `set_alarm` or `set_alarm_at`. The function runs at least once, and again after an error.
+
+    An actor has at most 16 named alarms, and needs nodes of 0.8.0 or later. Due alarms run by time, then name. One that
+    fails delays no other, but one that hangs does. A rollout changes the options for pending alarms too. If you rename
+    or remove the function, its pending alarms wait, so keep an empty one under the old name.
+
+    Example:
+        @hedgerow.method
+        def start(self, step: hedgerow.Step) -> None:
+            step.set_alarm(timedelta(days=14), Subscription.charge)
+
+        @hedgerow.alarm(longest_pause=3600)
+        def charge(self, step: hedgerow.Step) -> None: ...
+
+    Args:
+        attempts: Maximum attempts, including the first. Default: no limit. One that a crash interrupts is retried even
+            beyond the limit.
+        first_pause: Pause after the first failure. It doubles with each further one. Default: 1 second.
+        longest_pause: Maximum of the pause. Default: 10 minutes.
+        timeout: Time after which an attempt has failed, and its `step.lost` is set. Default: 30 seconds.
+    """
+    if attempts is not None:
+        check_type(int, attempts=attempts)
+        if not 1 <= attempts <= _MAX_ATTEMPTS:
+            raise ValueError(f"attempts is {attempts}: pass 1 to {_MAX_ATTEMPTS}, or omit it for no limit")
+    first_ms, longest_ms = _ms_of("first_pause", first_pause), _ms_of("longest_pause", longest_pause)
+    if first_ms and longest_ms and first_ms > longest_ms:
+        raise ValueError("first_pause exceeds longest_pause: correct one of them")
+    timeout_ms = _ms_of("timeout", timeout)
+
+    def mark(function: object) -> object:
+        if not inspect.isfunction(function):
+            fix = "put it right above the def, and give its options by keyword"
+            raise TypeError(f"@hedgerow.alarm has got a {type(function).__name__}: {fix}")
+        _check_name(function.__name__)
+        check_alarm_handler(function.__qualname__, function)
+        setattr(function, _POLICY, AlarmPolicy(function.__name__, attempts, first_ms, longest_ms, timeout_ms))
+        return function
+
+    return mark if function is None else mark(function)
+
+
+def is_alarm(function: object) -> bool:
+    return isinstance(getattr(function, _POLICY, None), AlarmPolicy)
+
+
+def alarms_by_name(alarms: Iterable[Alarm[Any, object]]) -> dict[str, Alarm[Any, object]]:
+    """Checks the named alarms of one prefix. Raises TypeError and ValueError."""
+    if isinstance(alarms, str | Mapping) or not isinstance(alarms, Iterable):
+        raise TypeError(f"alarms is {type(alarms).__name__}: pass a list of functions with @hedgerow.alarm")
+    by_name: dict[str, Alarm[Any, object]] = {}
+    for each in alarms:
+        if (name := name_of_alarm(each)) in by_name:
+            raise ValueError(f"two alarms have the name {name!r}: rename or remove one")
+        by_name[name] = each
+    if len(by_name) > _MAX_NAMED_ALARMS:
+        raise ValueError(f"there are {len(by_name)} named alarms: declare at most {_MAX_NAMED_ALARMS}")
+    return by_name
+
+
+def name_of_alarm(alarm: Alarm[Any, object]) -> str:
+    """Raises TypeError for anything but a declared function."""
+    if is_alarm(alarm):
+        return alarm._alarm_policy.name
+    given = repr(alarm[:80]) if isinstance(alarm, str) else getattr(alarm, "__qualname__", type(alarm).__name__)
+    raise TypeError(f"{given} is no alarm: pass a function that has @hedgerow.alarm")
+
+
+def any_name_of(alarm: Alarm[Any, object] | str) -> str:
+    """Also accepts a name that no function has any more."""
+    if not isinstance(alarm, str):
+        return name_of_alarm(alarm)
+    _check_name(alarm)
+    return alarm
+
+
+def check_alarm_handler(title: str, function: Any) -> None:
+    try:
+        if not inspect.isfunction(function):
+            raise TypeError
+        signature_of(function).bind(None, None)
+    except TypeError:
+        raise TypeError(f"{title} has other parameters: take self or the state, and step: hedgerow.Step") from None
+    check_callable(**{title: function})
+
+
+def _check_name(name: str) -> None:
+    if not _NAME.fullmatch(name):
+        fix = "use up to 64 ASCII letters, digits, _ and -, and begin with a letter"
+        raise ValueError(f"{name[:80]!r} is invalid as an alarm's name: {fix}")
+
+
+def _ms_of(name: str, value: Seconds | None) -> int | None:
+    return None if value is None else round(seconds_of(name, value, maximum=MAX_ALARM_TIMEOUT) * 1000)

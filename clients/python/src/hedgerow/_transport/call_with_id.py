@@ -1,0 +1,61 @@
+"""Sends a message with an id to the owner of a key."""
+
+from typing import NamedTuple
+
+from protobuf.wkt import Duration
+
+from .._arguments import Seconds, check_text, seconds_of
+from .._errors import HedgerowError, RejectedError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._runtime.clock import now
+from .calls import Calls
+from .retry_rules import error_after_unknown_outcome, is_outcome_unknown
+from .service import Service
+
+_MIN_TIMEOUT = 0.001
+
+
+class CallId(NamedTuple):
+    id: str
+    ttl: Duration | None
+    """None leaves the retention to the node."""
+
+
+def call_id_of(id: str | None, ttl: Seconds | None) -> CallId | None:
+    """Returns None for a call without an id. Raises TypeError and ValueError."""
+    if id is None:
+        if ttl is not None:
+            raise ValueError("id_ttl has no effect without id: add an id, or remove the ttl")
+        return None
+    check_text(id=id)
+    return CallId(id, None if ttl is None else Duration.from_nanos(round(seconds_of("id_ttl", ttl, 1) * 1000) * 10**6))
+
+
+async def send_call_with_id(calls: Calls, request: pb.SendToOwnerOnceRequest, timeout: Seconds | None) -> bytes:
+    """Retries once if the node itself has failed.
+
+    A node that reports an unknown outcome has retried already, and a call that kills its process must not reach every
+    pod.
+    """
+    deadline = now() + calls.timeout_of(timeout)
+    try:
+        return (await calls.call(Service.send_to_owner_once, request, "at_most_once", timeout)).data
+    except HedgerowError as first:
+        remaining = deadline - now()
+        if not _is_node_failure(first) or calls.closed.is_aborted or remaining < _MIN_TIMEOUT:
+            raise
+    try:
+        return (await calls.call(Service.send_to_owner_once, request, "at_most_once", remaining)).data
+    except HedgerowError as last:
+        if is_outcome_unknown(last) or _is_recorded_rejection(last):
+            raise
+        raise error_after_unknown_outcome(last) from last
+
+
+def _is_node_failure(error: HedgerowError) -> bool:
+    return error.code == "stopped" or (error.code == "outcome_unknown" and not error._is_from_node)
+
+
+def _is_recorded_rejection(error: HedgerowError) -> bool:
+    """A reserved code means an invalid call. The node records none, so another owner may have run the first attempt."""
+    return isinstance(error, RejectedError) and not error.rejection.code.startswith("hedgerow.")

@@ -10,8 +10,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -131,7 +129,7 @@ func TestEmptyResponseIsNoCommit(t *testing.T) {
 
 func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	ctx, _ := begin(t)
-	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0]))))
+	proxy := httptest.NewUnstartedServer(forwardTo(addresses[0]))
 	proxy.EnableHTTP2, proxy.Config.ErrorLog = true, log.New(io.Discard, "", 0)
 	proxy.StartTLS()
 	t.Cleanup(proxy.Close)

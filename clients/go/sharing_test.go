@@ -1,6 +1,7 @@
 package hedgerow_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -50,10 +51,23 @@ func beginSerially(t *testing.T) (context.Context, *hedgerow.Client, *proxy) {
 	return ctx, client, p
 }
 
-func startProxy(t *testing.T, address string) *proxy {
+// forwardTo returns a reverse proxy that reads each body first. Go's server closes a request's body when the response
+// begins. If ReverseProxy has not yet read the body's end by then, it cuts that response.
+func forwardTo(address string) http.Handler {
 	node := httputil.NewSingleHostReverseProxy(must(url.Parse(address)))
 	node.ErrorLog = log.New(io.Discard, "", 0)
-	p := &proxy{node: node, counts: map[string]int{}}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return // the client has left
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		node.ServeHTTP(w, r)
+	})
+}
+
+func startProxy(t *testing.T, address string) *proxy {
+	p := &proxy{node: forwardTo(address), counts: map[string]int{}}
 	server := httptest.NewServer(p)
 	t.Cleanup(server.Close)
 	p.url = server.URL
@@ -275,8 +289,9 @@ func TestBadCallInBatchFailsNoOther(t *testing.T) {
 	client.TakeSlots(0)
 	errs := results()
 	var conflict *hedgerow.Error
+	expectError(t, errs[0], hedgerow.ErrConflict, "")
 	expect(t, errors.As(errs[0], &conflict), true)
-	expect(t, []any{conflict.Code, conflict.Current}, []any{hedgerow.ErrConflict, current.Version})
+	expect(t, conflict.Current, current.Version)
 	expectError(t, errs[1], hedgerow.ErrInvalidArgument, "key")
 	expectError(t, errs[2], hedgerow.ErrFenced, "token")
 	expect(t, []any{errs[3], p.requests()}, "[<nil> map[BatchWrites:1]]")

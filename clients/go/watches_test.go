@@ -3,14 +3,10 @@ package hedgerow_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"iter"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"runtime/pprof"
 	"strings"
 	"sync/atomic"
@@ -87,9 +83,7 @@ func TestWatchesStartInBatchesThatTheNodeServes(t *testing.T) {
 func TestNoGoroutineOrConnectionOfAFeedOrPublisherOutlivesClose(t *testing.T) {
 	ctx, _ := begin(t)
 	var connections atomic.Int32
-	pass := httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0])))
-	pass.ErrorLog = log.New(io.Discard, "", 0)
-	proxy := httptest.NewUnstartedServer(pass)
+	proxy := httptest.NewUnstartedServer(forwardTo(addresses[0]))
 	proxy.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		connections.Add(map[http.ConnState]int32{http.StateNew: 1, http.StateClosed: -1}[state])
 	}

@@ -44,6 +44,11 @@ func startAttachable(t *testing.T, count int, flags ...string) (urls []string, s
 // beginAttached starts a parallel test with a node of its own, which has 7 shards, and a proxy in front of it.
 func beginAttached(t *testing.T) (context.Context, *nodeProxy) {
 	t.Parallel()
+	return beginAttachedSerially(t)
+}
+
+// beginAttachedSerially is beginAttached for a test that must meet a time limit of the client.
+func beginAttachedSerially(t *testing.T) (context.Context, *nodeProxy) {
 	urls, _ := startAttachable(t, 1, "--shards", "7")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	t.Cleanup(cancel)

@@ -224,7 +224,7 @@ func TestCloseWaitsHalfASecondBeforeItEndsTheContextOfAHandler(t *testing.T) {
 }
 
 func TestCloseSendsTheReplyOfARunningHandler(t *testing.T) {
-	ctx, proxy := beginAttached(t)
+	ctx, proxy := beginAttachedSerially(t)
 	started := make(chan struct{}, 1)
 	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnKey: func(ctx context.Context, m hedgerow.Message) ([]byte, error) {
 		started <- struct{}{}
@@ -236,7 +236,9 @@ func TestCloseSendsTheReplyOfARunningHandler(t *testing.T) {
 	var reply []byte
 	sent := inBackground(func() (err error) { reply, err = sender.SendToOwner(ctx, "a", nil); return err })
 	receive(t, started)
+	closing := time.Now()
 	node.Close()
+	t.Logf("Close took %v; it allows the handler 5s, and its reply 2s", time.Since(closing))
 	expect(t, receive(t, sent), nil)
 	expect(t, string(reply), "saved")
 }

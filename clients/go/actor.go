@@ -12,7 +12,7 @@ import (
 	"hedgerow/internal/statejson"
 )
 
-// Actor declares a kind of durable actor: the keys under one prefix, each with a state of the type T and one alarm. It
+// Actor declares a kind of durable actor: the keys under one prefix, each with a state of the type T and its alarms. It
 // has no code, so it also describes an actor that Python or Node serves:
 //
 //	var Counters = hedgerow.Actor[Counter]{Prefix: "counters/"}
@@ -51,7 +51,9 @@ type ActorHandlers[T any] struct {
 	OnAlarm func(state *T, ctx context.Context, step *Step) error
 	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
 	AlarmTimeout time.Duration
-	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	// Further alarms, each with its own time, handler and attempts. They need no OnAlarm.
+	Alarms Alarms[T]
+	// Maximum alarms that run at once in this process, from 1 to 192. Default: 192.
 	// If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
 	MaxConcurrentAlarms int
 }
@@ -85,7 +87,7 @@ func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*state
 	}
 	handlers := KeyState[T]{
 		Initial: h.Initial, Version: h.Version, Migrate: h.Migrate, OnMessage: methods.dispatch,
-		AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms,
+		Alarms: h.Alarms, AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms,
 	}
 	if h.OnAlarm != nil {
 		handlers.OnAlarm = func(ctx context.Context, state *T, step *Step) error { return h.OnAlarm(state, ctx, step) }

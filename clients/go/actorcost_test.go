@@ -50,7 +50,11 @@ func cpuTime() time.Duration {
 func BenchmarkMethodAgainstHandler(b *testing.B) {
 	const bid hedgerow.Method2[lot, string, int, int] = "bid"
 	method := hedgerow.ActorHandlers[lot]{Actor: hedgerow.Actor[lot]{Prefix: "lots/"}, Methods: hedgerow.Methods[lot]{bid.Handle((*lot).bid)}}
-	runs := []offline.Run{must(offline.Prepare(method)), must(offline.Prepare(hedgerow.KeyState[lot]{OnMessage: bidByHand}))}
+	prepare := func(handlers any) offline.Run {
+		run, _, err := offline.Prepare(handlers)
+		return must(run, err)
+	}
+	runs := []offline.Run{prepare(method), prepare(hedgerow.KeyState[lot]{OnMessage: bidByHand})}
 	stored := `{"status":"open","price":10,"bidder":"ann"}`
 	delivery := &pb.Delivery{Key: "lots/7", Data: []byte(`{"method":"bid","args":["bob",12]}`), Step: &pb.StepInput{State: &stored}}
 	const stepsInTurn = 5000

@@ -210,6 +210,8 @@ func handlerName(delivery *pb.Delivery) string {
 		return streamHandlerNames[delivery.Kind]
 	case !isStep(delivery):
 		return handlerNames[delivery.Kind]
+	case delivery.Step.AlarmName != nil:
+		return "alarm " + *delivery.Step.AlarmName
 	case delivery.Step.IsAlarm:
 		return "OnAlarm"
 	}

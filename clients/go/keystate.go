@@ -12,7 +12,7 @@ import (
 const (
 	// Maximum bytes of a state's JSON, which travels with each message.
 	maxStateBytes = 64 << 10
-	// Maximum of AlarmTimeout: the longest delay of a node's timer.
+	// Maximum of AlarmTimeout, and of the times of an AlarmPolicy: the longest delay of a node's timer.
 	maxAlarmTimeout = math.MaxInt32 * time.Millisecond
 	// Default and maximum of MaxConcurrentAlarms.
 	maxConcurrentAlarms = 192
@@ -30,8 +30,8 @@ type AnyKeyState interface {
 
 // KeyState has the handlers for the keys under one prefix, for messages of your own format. An [Actor] adds typed methods.
 //
-// Each key has one state and one alarm, and one call of a handler at a time: a step. A handler changes the state in
-// place. The node stores the state and the alarm together, before it replies. If the handler returns an error or panics,
+// Each key has one state, its alarms, and one call of a handler at a time: a step. A handler changes the state in
+// place. The node stores the state and the alarms together, before it replies. If the handler returns an error or panics,
 // or if its context has ended, nothing changes.
 //
 // T is a struct or a map, which encoding/json converts to an object of at most 64 KiB. Each step decodes it afresh.
@@ -58,7 +58,9 @@ type KeyState[T any] struct {
 	OnAlarm func(ctx context.Context, state *T, step *Step) error
 	// Time after which the context of OnAlarm ends, and the attempt has failed. Default: 30 seconds.
 	AlarmTimeout time.Duration
-	// Maximum calls of OnAlarm that run at once in this process, from 1 to 192. Default: 192.
+	// Further alarms, each with its own time, handler and attempts. They need no OnAlarm.
+	Alarms Alarms[T]
+	// Maximum alarms that run at once in this process, from 1 to 192. Default: 192.
 	// If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
 	MaxConcurrentAlarms int
 	// Version of T, from 1 to 999,999,999. Default: 1. Raise it when you rename or convert a field. A state of a later version
@@ -73,6 +75,8 @@ type stateHandler struct {
 	handlesAlarm bool
 	// 0: the node's default.
 	alarmTimeout time.Duration
+	// nil without Alarms.
+	namedAlarms *pb.NamedAlarmHandlers
 	// 0: the node's default.
 	maxAlarms uint32
 	// 0: 1.
@@ -93,8 +97,8 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 		return nil, usageError("%s.AlarmTimeout has no effect without OnAlarm: add one, or drop it", what)
 	case k.AlarmTimeout < 0 || k.AlarmTimeout > maxAlarmTimeout:
 		return nil, usageError("%s.AlarmTimeout is %v: give a positive time of at most 24 days", what, k.AlarmTimeout)
-	case k.OnAlarm == nil && k.MaxConcurrentAlarms != 0:
-		return nil, usageError("%s.MaxConcurrentAlarms has no effect without OnAlarm: add one, or drop it", what)
+	case k.OnAlarm == nil && len(k.Alarms) == 0 && k.MaxConcurrentAlarms != 0:
+		return nil, usageError("%s.MaxConcurrentAlarms has no effect without OnAlarm or Alarms: add one, or drop it", what)
 	case k.MaxConcurrentAlarms < 0 || k.MaxConcurrentAlarms > maxConcurrentAlarms:
 		return nil, usageError("%s.MaxConcurrentAlarms is %d: give 1 to %d", what, k.MaxConcurrentAlarms, maxConcurrentAlarms)
 	}
@@ -102,11 +106,15 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 	if failure != nil {
 		return nil, failure
 	}
+	alarms, failure := newAlarmTable(what+".Alarms", k.Alarms)
+	if failure != nil {
+		return nil, failure
+	}
 	warnings := fieldWarnings{logger, &warnedFields{}}
 	warnings.warnOfAlterations(what+".Initial", states.codec.Alterations(&k.Initial))
-	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, logger: logger, warnings: warnings}
+	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, alarms: alarms, logger: logger, warnings: warnings}
 	return &stateHandler{
 		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
-		version: uint32(k.Version), run: runner.run,
+		namedAlarms: alarms.declared, version: uint32(k.Version), run: runner.run,
 	}, nil
 }

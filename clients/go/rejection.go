@@ -32,7 +32,7 @@ type Rejection struct {
 // The code has 1 to 64 letters, digits, "_", "-" and ".". For another one the result is [ErrInvalidArgument], so the
 // handler fails. The text is cut to 500 characters.
 //
-// A rejection is an ordinary failure in OnBroadcast, OnAlarm and the handler of a stream. So is an ErrRejected that a
+// A rejection is an ordinary failure in OnBroadcast and the handler of an alarm or a stream. So is an ErrRejected that a
 // handler has received from another key: call Reject to pass it on.
 func Reject(code, text string) error {
 	if code == "" || len(code) > maxRejectionCode || strings.ContainsFunc(code, isInvalidInCode) {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -65,13 +64,16 @@ func (handlers stateHandlers) declaration() *pb.StateHandlers {
 	}
 	declared := &pb.StateHandlers{}
 	for _, prefix := range slices.Sorted(maps.Keys(handlers)) {
-		h := handlers[prefix]
-		timeoutMs := uint32((h.alarmTimeout + time.Millisecond - 1) / time.Millisecond)
-		declared.Handlers = append(declared.Handlers, &pb.StateHandler{
-			Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: timeoutMs, MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version,
-		})
+		declared.Handlers = append(declared.Handlers, handlers[prefix].declaration(prefix))
 	}
 	return declared
+}
+
+func (h *stateHandler) declaration(prefix string) *pb.StateHandler {
+	return &pb.StateHandler{
+		Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: ceilMilliseconds(h.alarmTimeout), NamedAlarms: h.namedAlarms,
+		MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version,
+	}
 }
 
 // ignoredBy continues a sentence about an older node that has ignored a part of the declaration. Otherwise it returns "".
@@ -80,6 +82,8 @@ func (handlers stateHandlers) ignoredBy(node *pb.AttachResponse) string {
 		switch {
 		case !node.GetRunsSteps(): // it would pass the messages of these keys on without their states
 			return "cannot run the steps of KeyStates: update the node to release 0.6.0 or later"
+		case h.namedAlarms != nil && !node.GetRunsNamedAlarms():
+			return "cannot run named Alarms: update the node to release 0.8.0 or later"
 		case h.version > 1 && !node.GetChecksStateVersions():
 			return "ignores the Version of a state: update the node to release 0.7.0 or later"
 		case h.maxAlarms != 0 && !node.GetChecksStateVersions():
@@ -96,7 +100,10 @@ func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, no
 	if h == nil {
 		return nil, nil, fmt.Errorf(problem, "handlers", delivery.Step.Prefix)
 	}
-	if delivery.Step.IsAlarm && !h.handlesAlarm {
+	switch name := delivery.Step.AlarmName; {
+	case name != nil && !declaresAlarm(h.namedAlarms.GetHandlers(), *name):
+		return nil, nil, fmt.Errorf(problem, fmt.Sprintf("alarm %q", *name), delivery.Step.Prefix)
+	case name == nil && delivery.Step.IsAlarm && !h.handlesAlarm:
 		return nil, nil, fmt.Errorf(problem, "OnAlarm", delivery.Step.Prefix)
 	}
 	return h.run(ctx, delivery, node)

@@ -2,26 +2,27 @@ package hedgerow
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
 )
 
-// Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it.
-const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
+const unknownAlarmProblem = "%s: no alarm has the name %.80q: correct it, or add it to Alarms"
 
 // Step is one call of a handler of a [KeyState], or of an [Actor]'s method. Its methods take effect with the step's
-// commit, and the last call counts for the alarm. Any goroutine may call them until the handler returns. A later call has
+// commit, and the last call counts for each alarm. Any goroutine may call them until the handler returns. A later call has
 // no effect, and is logged.
 type Step struct {
 	Key string
 	// Number of the attempt of this message or alarm, from 1.
 	Attempt int
-	// Start of the step by the node's clock, in UTC and whole milliseconds. In OnAlarm it is not before the alarm's time.
+	// Start of the step by the node's clock, in UTC and whole milliseconds. In an alarm's handler it is not before that alarm's time.
 	// Use it in place of time.Now, since an offline test can set it.
 	Time time.Time
-	// Time of the alarm that was pending when the step began. Zero if there was none, and in OnAlarm.
+	// Time of the alarm that was pending when the step began. Zero if there was none, and in OnAlarm. For a named
+	// alarm, call [Alarm.Time].
 	AlarmTime time.Time
 	// The node whose handler is called. nil for the offline key of a test.
 	Node *AttachedNode
@@ -32,37 +33,25 @@ type Step struct {
 	warnings fieldWarnings
 	// Names the step's handlers in an error, if they have no OnAlarm. Otherwise it is empty.
 	lacksOnAlarm string
+	// The Alarms of the step's handlers, and the times of the key's pending ones.
+	declaredAlarms []*pb.NamedAlarmHandler
+	namedTimes     []*pb.NamedAlarmTime
 
-	mu     sync.Mutex
-	action stepAction
-	delay  time.Duration
-	// Zero if the alarm was set by a delay.
-	alarmAt  time.Time
-	hasEnded bool
+	mu sync.Mutex
+	// The change of the alarm without a name.
+	alarm alarmChange
+	// One for each name that the step has changed.
+	namedChanges []*pb.NamedAlarmChange
+	deletesKey   bool
+	hasEnded     bool
 	// The first invalid call, which fails the step.
 	misuse *Error
 }
 
-// stepAction is what a step does besides changing its state.
-type stepAction int
-
-const (
-	keepsAlarm stepAction = iota
-	setsAlarm
-	cancelsAlarm
-	deletesKey
-)
-
 // SetAlarm calls OnAlarm after the delay, in place of a pending alarm. A negative delay is 0.
 //
 // The step fails if the KeyState has no OnAlarm, after [Step.Delete], and if the delay exceeds 50 years.
-func (s *Step) SetAlarm(delay time.Duration) {
-	problem := ""
-	if delay > maxAlarmDelay {
-		problem = "the delay exceeds 50 years: give a delay, not a time"
-	}
-	s.setAlarm("SetAlarm", delay, time.Time{}, problem)
-}
+func (s *Step) SetAlarm(delay time.Duration) { s.setAlarm("SetAlarm", alarmAfter(delay)) }
 
 // SetAlarmAt is like [Step.SetAlarm], for a point in time. A past time is due at once. The time is rounded up to whole
 // milliseconds, so the alarm's [Step.Time] is not before it:
@@ -71,45 +60,77 @@ func (s *Step) SetAlarm(delay time.Duration) {
 //	step.SetAlarmAt(auction.Deadline)
 //
 // The step also fails for the zero time.
-func (s *Step) SetAlarmAt(at time.Time) {
-	problem := ""
-	if at.IsZero() {
-		problem = "the time is zero: give a time, or call CancelAlarm"
-	} else if at.Sub(s.Time) > maxAlarmDelay {
-		problem = "the time is more than 50 years ahead: give an earlier one"
-	}
-	at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond)
-	s.setAlarm("SetAlarmAt", at.Sub(s.Time), at, problem)
+func (s *Step) SetAlarmAt(at time.Time) { s.setAlarm("SetAlarmAt", alarmAt(at, s.Time, "CancelAlarm")) }
+
+// CancelAlarm removes the key's alarm. Named alarms stay.
+func (s *Step) CancelAlarm() {
+	s.record("CancelAlarm", func() { s.alarm = alarmChange{action: cancelsAlarm} })
 }
 
-// setAlarm fails the step instead, if the method has found a problem in its argument.
-func (s *Step) setAlarm(method string, delay time.Duration, at time.Time, problem string) {
+// Delete deletes the key's state and all its alarms. The next message begins with the initial state.
+func (s *Step) Delete() {
+	s.record("Delete", func() { s.deletesKey = true })
+}
+
+func (s *Step) setAlarm(method string, change alarmChange) {
 	s.record(method, func() {
 		switch {
+		case s.lacksOnAlarm != "" && len(s.declaredAlarms) > 0:
+			s.fail("%s: %s has no OnAlarm: add one, or set a named alarm", method, s.lacksOnAlarm)
 		case s.lacksOnAlarm != "":
-			s.misuse = cmp.Or(s.misuse, usageError("%s: %s has no OnAlarm: add one", method, s.lacksOnAlarm))
-		case s.action == deletesKey:
-			s.misuse = cmp.Or(s.misuse, usageError("%s: the step has deleted the key: drop one of the two calls", method))
-		case problem != "":
-			s.misuse = cmp.Or(s.misuse, usageError("%s: %s", method, problem))
-		default:
-			s.action, s.delay, s.alarmAt = setsAlarm, max(0, delay), at
+			s.fail("%s: %s has no OnAlarm: add one", method, s.lacksOnAlarm)
+		case s.checkSetting(method, change):
+			s.alarm = change
 		}
 	})
 }
 
-// CancelAlarm removes the key's alarm.
-func (s *Step) CancelAlarm() {
-	s.record("CancelAlarm", func() {
-		if s.action != deletesKey {
-			s.action = cancelsAlarm
+func (s *Step) setNamedAlarm(method, name string, change alarmChange) {
+	s.record(method, func() {
+		if !declaresAlarm(s.declaredAlarms, name) {
+			s.fail(unknownAlarmProblem, method, name)
+		} else if s.checkSetting(method, change) {
+			s.changeNamedAlarm(name, change)
 		}
 	})
 }
 
-// Delete deletes the key's state and alarm. The next message begins with the initial state.
-func (s *Step) Delete() {
-	s.record("Delete", func() { s.action = deletesKey })
+// changeNamedAlarm replaces an earlier change of the name.
+func (s *Step) changeNamedAlarm(name string, change alarmChange) {
+	named := &pb.NamedAlarmChange{Name: name}
+	named.AlarmInMs, named.AlarmAtMs, named.CancelAlarm = change.fields()
+	if i := slices.IndexFunc(s.namedChanges, func(each *pb.NamedAlarmChange) bool { return each.Name == name }); i >= 0 {
+		s.namedChanges[i] = named
+	} else {
+		s.namedChanges = append(s.namedChanges, named)
+	}
+}
+
+// checkSetting reports whether the step can set an alarm in this way. Otherwise it fails the step.
+func (s *Step) checkSetting(method string, change alarmChange) bool {
+	switch {
+	case s.deletesKey:
+		s.fail("%s: the step has deleted the key: drop one of the two calls", method)
+	case change.problem != "":
+		s.fail("%s: %s", method, change.problem)
+	default:
+		return true
+	}
+	return false
+}
+
+// checkAlarmName reports whether the step can cancel and read the name. Otherwise it fails the step. For handlers without
+// Alarms the node has not read the key's named alarms.
+func (s *Step) checkAlarmName(method, name string) bool {
+	isUsable := len(s.declaredAlarms) > 0 && alarmNamePattern.MatchString(name)
+	if !isUsable {
+		s.fail(unknownAlarmProblem, method, name)
+	}
+	return isUsable
+}
+
+func (s *Step) fail(format string, args ...any) {
+	s.misuse = cmp.Or(s.misuse, usageError(format, args...))
 }
 
 // startOf returns the time of a step. A node before release 0.7.0 gives none.
@@ -136,14 +157,13 @@ func (s *Step) end() (change *pb.StepChange, misuse *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hasEnded = true
-	change = &pb.StepChange{CancelAlarm: s.action == cancelsAlarm, Delete: s.action == deletesKey}
-	if s.action == setsAlarm {
-		delayMs := float64(s.delay) / float64(time.Millisecond)
-		change.AlarmInMs = &delayMs
-		if !s.alarmAt.IsZero() {
-			atMs := float64(s.alarmAt.UnixMilli())
-			change.AlarmAtMs = &atMs
-		}
+	change = &pb.StepChange{Delete: s.deletesKey}
+	if s.deletesKey {
+		return change, s.misuse
+	}
+	change.AlarmInMs, change.AlarmAtMs, change.CancelAlarm = s.alarm.fields()
+	if len(s.namedChanges) > 0 {
+		change.NamedAlarms = &pb.NamedAlarmChanges{Changes: s.namedChanges}
 	}
 	return change, s.misuse
 }

@@ -17,6 +17,7 @@ type stepRunner[T any] struct {
 	// Names the handlers in errors.
 	noun     string
 	states   *stateType[T]
+	alarms   alarmTable[T]
 	logger   *slog.Logger
 	warnings fieldWarnings
 }
@@ -38,10 +39,10 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}
-	if change.State, err = r.changedState(delivery, loaded, change.AlarmInMs != nil); err != nil {
+	if change.State, err = r.changedState(delivery, loaded, setsAnyAlarm(change)); err != nil {
 		return nil, nil, fmt.Errorf("the new state of %q %v", delivery.Key, err)
 	}
-	if change.State == nil && delivery.Step.State == nil && change.AlarmInMs != nil {
+	if change.State == nil && delivery.Step.State == nil && setsAnyAlarm(change) {
 		initial := r.states.initial
 		change.State = &initial // the node drops an alarm without a state
 	}
@@ -53,17 +54,22 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 	step := &Step{
 		Key: delivery.Key, Attempt: int(delivery.Attempt), Node: node, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
 		Time: startOf(delivery.Step), warnings: r.warnings,
+		declaredAlarms: r.alarms.declared.GetHandlers(), namedTimes: delivery.Step.NamedAlarms.GetTimes(),
 	}
 	if r.handlers.OnAlarm == nil {
 		step.lacksOnAlarm = r.noun
 	}
 	defer step.end() // also after a panic
-	if delivery.Step.IsAlarm {
+	isPlainAlarm := delivery.Step.IsAlarm && delivery.Step.AlarmName == nil
+	if pending := delivery.Step.AlarmTime; pending != nil && !isPlainAlarm {
+		step.AlarmTime = pending.AsTime()
+	}
+	switch {
+	case isPlainAlarm:
 		err = r.handlers.OnAlarm(ctx, state, step)
-	} else {
-		if pending := delivery.Step.AlarmTime; pending != nil {
-			step.AlarmTime = pending.AsTime()
-		}
+	case delivery.Step.IsAlarm:
+		err = r.alarms.handlers[*delivery.Step.AlarmName](state, ctx, step)
+	default:
 		reply, err = r.handlers.OnMessage(ctx, state, delivery.Data, step)
 	}
 	change, misuse := step.end()
@@ -81,7 +87,7 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 // changedState returns nil if the step has not changed the state, and the next step would see the same one.
 func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T], setsAlarm bool) (*string, error) {
 	change, err := loaded.Change()
-	// An absent key stays absent, unless the step changes it or sets its alarm.
+	// An absent key stays absent, unless the step changes it or sets an alarm.
 	if stored := delivery.Step.State; err == nil && (stored != nil || change != nil || setsAlarm) {
 		if r.states.findVaryingDefaults(&loaded, stored, change != nil) {
 			change, err = loaded.Change()
@@ -106,7 +112,7 @@ func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loa
 
 func init() { offline.Prepare = prepareOffline }
 
-func prepareOffline(handlers any) (offline.Run, error) {
+func prepareOffline(handlers any) (offline.Run, *pb.StateHandler, error) {
 	var handler *stateHandler
 	var failure *Error
 	if actor, isActor := handlers.(AnyActorHandlers); isActor {
@@ -115,7 +121,7 @@ func prepareOffline(handlers any) (offline.Run, error) {
 		handler, failure = handlers.(AnyKeyState).prepare("KeyState", slog.Default())
 	}
 	if failure != nil {
-		return nil, failure
+		return nil, nil, failure
 	}
 	return func(ctx context.Context, delivery *pb.Delivery) *pb.DeliveryResult {
 		reply, change, err := handler.run(ctx, delivery, nil)
@@ -124,5 +130,5 @@ func prepareOffline(handlers any) (offline.Run, error) {
 			warnOfJoinedError(slog.Default(), delivery.Key, result.Rejection.Code, err)
 		}
 		return result
-	}, nil
+	}, handler.declaration(""), nil
 }

@@ -52,9 +52,9 @@ func (n *Node) RevokeKey(key string) {
 	}
 }
 
-// RingAlarm runs the OnAlarm of a key now, whatever its alarm's time, and returns after the step's commit.
+// RingAlarm fires the first alarm of a key now, named or not and whatever its time, and returns after the step's commit.
 //
-// The error is hedgerow.ErrNotFound if the key has no alarm, hedgerow.ErrNoHandler if no service has an OnAlarm for it, and
+// The error is hedgerow.ErrNotFound if the key has no alarm, hedgerow.ErrNoHandler if no service has a handler for it, and
 // hedgerow.ErrHandlerFailed with the error of the attempt. It does not fail the test. Any goroutine may call RingAlarm.
 func (n *Node) RingAlarm(key string) error {
 	response, err := n.post("ring-alarm", key)

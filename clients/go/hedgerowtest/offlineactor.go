@@ -26,7 +26,7 @@ type OfflineActor[T any] struct {
 // hedgerow.Attach would refuse the handlers, or if the option [State] has another type.
 func NewOfflineActor[T any](t testing.TB, handlers hedgerow.ActorHandlers[T], opts ...OfflineOption) *OfflineActor[T] {
 	t.Helper()
-	key := newOfflineKey(t, handlers, handlers.Actor, handlers.AlarmTimeout, opts)
+	key := newOfflineKey(t, handlers, handlers.Actor, opts)
 	key.isTimeSet = true
 	return &OfflineActor[T]{key}
 }
@@ -34,31 +34,33 @@ func NewOfflineActor[T any](t testing.TB, handlers hedgerow.ActorHandlers[T], op
 // Key returns the value of Step.Key.
 func (a *OfflineActor[T]) Key() string { return a.key.key }
 
-// Send runs a call in its JSON form. As on a node, a due alarm gets one attempt first. The failure of that attempt goes to
-// the test's log, and the call runs anyway.
+// Send runs a call in its JSON form. As on a node, each due alarm gets one attempt first, by time and then name. A failure
+// goes to the test's log, and the call runs anyway.
 func (a *OfflineActor[T]) Send(ctx context.Context, call []byte) (reply []byte, err error) {
 	k := a.key
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.alarm != nil && !k.alarm.time.After(k.now) {
-		if err := k.fireAlarm(); err != nil {
-			k.t.Logf("the due alarm of %q has failed: %v", k.key, err)
-		}
-	}
+	k.fireDueAlarms()
 	return k.send(ctx, call)
 }
 
 // State returns a copy of the state, like hedgerow.ActorHandle.State. It fires no alarm.
-func (a *OfflineActor[T]) State(context.Context) (none T, _ error) {
-	stored := a.key.versions.Stamp(a.key.codec.Initial())
-	if text := a.JSON(); text != nil {
+func (a *OfflineActor[T]) State(ctx context.Context) (T, error) {
+	state, _, err := a.FindState(ctx)
+	return state, err
+}
+
+// FindState is like [OfflineActor.State], and also reports whether the actor has a stored state.
+func (a *OfflineActor[T]) FindState(context.Context) (state T, found bool, err error) {
+	stored, text := a.key.versions.Stamp(a.key.codec.Initial()), a.JSON()
+	if found = text != nil; found {
 		stored = string(text)
 	}
-	state, err := a.key.load(stored)
+	loaded, err := a.key.load(stored)
 	if err != nil {
-		return none, err
+		return state, found, err
 	}
-	return *state, nil
+	return *loaded, found, nil
 }
 
 // JSON returns the stored state with its version, or nil if the actor has none.
@@ -74,8 +76,19 @@ func (a *OfflineActor[T]) Advance(by time.Duration) {
 	a.key.now = a.key.now.Add(by).Truncate(time.Millisecond)
 }
 
-// AlarmTime returns the time of the actor's alarm, in UTC. isSet is false if it has none.
+// AlarmTime returns the time of the actor's alarm without a name, in UTC. isSet is false if it is not pending.
 func (a *OfflineActor[T]) AlarmTime() (at time.Time, isSet bool) { return a.key.AlarmTime() }
 
-// RingAlarm fires the alarm now, like [OfflineKey.RingAlarm].
+// NamedAlarmTime returns the time of this alarm, like [OfflineKey.NamedAlarmTime].
+func (a *OfflineActor[T]) NamedAlarmTime(alarm hedgerow.Alarm[T]) (at time.Time, isSet bool) {
+	a.key.t.Helper()
+	return a.key.NamedAlarmTime(alarm)
+}
+
+// RingAlarm fires the actor's first alarm now, like [OfflineKey.RingAlarm].
 func (a *OfflineActor[T]) RingAlarm() error { return a.key.RingAlarm() }
+
+// RingNamedAlarm fires this alarm now, like [OfflineKey.RingNamedAlarm].
+func (a *OfflineActor[T]) RingNamedAlarm(alarm hedgerow.Alarm[T]) error {
+	return a.key.RingNamedAlarm(alarm)
+}

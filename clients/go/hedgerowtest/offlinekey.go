@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"hedgerow"
 	pb "hedgerow/hedgerowv1"
@@ -27,21 +26,21 @@ const (
 )
 
 // OfflineKey runs the steps of one key without a node. It uses the client's own code, so the state passes through JSON
-// between two steps. No time passes by itself, and the alarm fires only by [OfflineKey.RingAlarm]. It is safe for
-// concurrent use.
+// between two steps. No time passes by itself, and an alarm fires only by [OfflineKey.RingAlarm] or
+// [OfflineKey.RingNamedAlarm]. It is safe for concurrent use.
 type OfflineKey[T any] struct {
-	t            testing.TB
-	key          string
-	run          offline.Run
-	codec        *statejson.Codec[T]
-	versions     statejson.Versions
-	alarmTimeout time.Duration
+	t        testing.TB
+	key      string
+	run      offline.Run
+	codec    *statejson.Codec[T]
+	versions statejson.Versions
+	declared *pb.StateHandler
 
 	mu sync.Mutex
 	// nil: the key has no state.
 	stored *string
-	// nil: the key has no alarm.
-	alarm *offlineAlarm
+	// The pending alarms, by name or plainAlarm.
+	alarms map[string]*offlineAlarm
 	// The time of the next step.
 	now time.Time
 	// Whether the test has taken control of the time.
@@ -53,25 +52,25 @@ type OfflineKey[T any] struct {
 func NewOfflineKey[T any](t testing.TB, handlers hedgerow.KeyState[T], opts ...OfflineOption) *OfflineKey[T] {
 	t.Helper()
 	states := hedgerow.Actor[T]{Initial: handlers.Initial, Version: handlers.Version, Migrate: handlers.Migrate}
-	return newOfflineKey(t, handlers, states, handlers.AlarmTimeout, opts)
+	return newOfflineKey(t, handlers, states, opts)
 }
 
 // newOfflineKey takes a KeyState or an ActorHandlers, with copies of its fields.
-func newOfflineKey[T any](t testing.TB, handlers any, states hedgerow.Actor[T], timeout time.Duration, opts []OfflineOption) *OfflineKey[T] {
+func newOfflineKey[T any](t testing.TB, handlers any, states hedgerow.Actor[T], opts []OfflineOption) *OfflineKey[T] {
 	t.Helper()
 	settings := offlineOptions{key: states.Prefix + "offline"}
 	for _, option := range opts {
 		option(&settings)
 	}
 	k := &OfflineKey[T]{
-		t: t, key: settings.key, alarmTimeout: cmp.Or(timeout, alarmTimeout), now: time.Now().Truncate(time.Millisecond),
+		t: t, key: settings.key, alarms: map[string]*offlineAlarm{}, now: time.Now().Truncate(time.Millisecond),
 		versions: statejson.Versions{Current: states.Version, Migrate: states.Migrate},
 	}
 	if !settings.time.IsZero() {
 		k.SetTime(settings.time)
 	}
 	var err error
-	if k.run, err = offline.Prepare(handlers); err != nil {
+	if k.run, k.declared, err = offline.Prepare(handlers); err != nil {
 		t.Fatal(err)
 	}
 	if k.codec, err = statejson.New(states.Initial); err != nil {
@@ -109,36 +108,11 @@ func (k *OfflineKey[T]) Send(data []byte) ([]byte, error) {
 }
 
 func (k *OfflineKey[T]) send(ctx context.Context, data []byte) ([]byte, error) {
-	input := &pb.StepInput{State: k.stored}
-	if k.alarm != nil {
-		input.AlarmTime = timestamppb.New(k.alarm.reported)
-	}
-	return k.step(ctx, messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: input})
+	return k.step(ctx, messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: k.stepInput(nil)}, nil)
 }
 
-// RingAlarm advances the key's time to that of its alarm, if that is later, and runs OnAlarm. It returns
-// hedgerow.ErrNotFound without an alarm. After hedgerow.ErrHandlerFailed the alarm stays, and the next call is its
-// next attempt.
-func (k *OfflineKey[T]) RingAlarm() error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.alarm == nil {
-		return &hedgerow.Error{Code: hedgerow.ErrNotFound, Message: fmt.Sprintf("%q has no alarm: send a message that sets one", k.key)}
-	}
-	return k.fireAlarm()
-}
-
-func (k *OfflineKey[T]) fireAlarm() error {
-	if k.alarm.time.After(k.now) {
-		k.now = k.alarm.time
-	}
-	k.alarm.attempts++
-	_, err := k.step(context.Background(), k.alarmTimeout, &pb.Delivery{Attempt: k.alarm.attempts, Step: &pb.StepInput{State: k.stored, IsAlarm: true}})
-	return err
-}
-
-// step runs a step, and commits its change as a node does.
-func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, delivery *pb.Delivery) ([]byte, error) {
+// step runs a step, and commits its change as a node does. firing is nil for a message.
+func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, delivery *pb.Delivery, firing *offlineAlarm) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	delivery.Kind, delivery.Key = pb.DeliveryKind_DELIVERY_KIND_KEY, k.key
@@ -153,14 +127,10 @@ func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, deliver
 		return nil, &hedgerow.Error{Code: hedgerow.ErrHandlerFailed, Message: result.GetFailure()}
 	}
 	k.stored = cmp.Or(change.State, k.stored)
-	switch {
-	case change.Delete:
-		k.stored, k.alarm = nil, nil
-	case change.AlarmInMs != nil:
-		k.alarm = k.alarmOf(change)
-	case change.CancelAlarm || delivery.Step.IsAlarm:
-		k.alarm = nil
+	if change.Delete {
+		k.stored = nil
 	}
+	k.changeAlarms(change, firing)
 	return result.GetReply(), nil
 }
 

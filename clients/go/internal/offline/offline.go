@@ -10,5 +10,6 @@ import (
 // Run runs one step, and returns the result that a node would get.
 type Run func(context.Context, *pb.Delivery) *pb.DeliveryResult
 
-// Prepare checks a hedgerow.KeyState or hedgerow.ActorHandlers as Attach does. The package hedgerow sets this variable.
-var Prepare func(handlers any) (Run, error)
+// Prepare checks a hedgerow.KeyState or hedgerow.ActorHandlers as Attach does, and returns the declaration that a node
+// would get. The package hedgerow sets this variable.
+var Prepare func(handlers any) (Run, *pb.StateHandler, error)

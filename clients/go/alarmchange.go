@@ -1,0 +1,66 @@
+package hedgerow
+
+import (
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Maximum delay of an alarm: 50 years of 365 days. A time since 1970 that is given as a delay exceeds it.
+const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
+
+// alarmChange is what a step does with one alarm.
+type alarmChange struct {
+	action alarmAction
+	delay  time.Duration
+	// Zero if the alarm was set by a delay.
+	at time.Time
+	// Not empty if the delay or time is invalid: the problem and its fix.
+	problem string
+}
+
+type alarmAction int
+
+const (
+	keepsAlarm alarmAction = iota
+	setsAlarm
+	cancelsAlarm
+)
+
+func alarmAfter(delay time.Duration) alarmChange {
+	if delay > maxAlarmDelay {
+		return alarmChange{problem: "the delay exceeds 50 years: give a delay, not a time"}
+	}
+	return alarmChange{action: setsAlarm, delay: max(0, delay)}
+}
+
+// alarmAt rounds the time up. cancelMethod is the fix for the zero time.
+func alarmAt(at, stepTime time.Time, cancelMethod string) alarmChange {
+	if at.IsZero() {
+		return alarmChange{problem: "the time is zero: give a time, or call " + cancelMethod}
+	}
+	if at.Sub(stepTime) > maxAlarmDelay {
+		return alarmChange{problem: "the time is more than 50 years ahead: give an earlier one"}
+	}
+	at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+	return alarmChange{action: setsAlarm, delay: max(0, at.Sub(stepTime)), at: at}
+}
+
+// fields returns the fields that StepChange and NamedAlarmChange share.
+func (c alarmChange) fields() (inMs, atMs *float64, cancels bool) {
+	if c.action == setsAlarm {
+		inMs = proto.Float64(float64(c.delay) / float64(time.Millisecond))
+	}
+	if !c.at.IsZero() {
+		atMs = proto.Float64(float64(c.at.UnixMilli()))
+	}
+	return inMs, atMs, c.action == cancelsAlarm
+}
+
+func setsAnyAlarm(change *pb.StepChange) bool {
+	sets := func(named *pb.NamedAlarmChange) bool { return named.AlarmInMs != nil }
+	return change.AlarmInMs != nil || slices.ContainsFunc(change.NamedAlarms.GetChanges(), sets)
+}

@@ -1,0 +1,182 @@
+package hedgerowtest
+
+// The alarms of an OfflineKey.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+// plainAlarm stands for the name of the alarm that has none.
+const plainAlarm = ""
+
+type offlineAlarm struct {
+	name  string
+	delay time.Duration
+	time  time.Time
+	// The time that a step gets.
+	reported time.Time
+	attempts uint32
+}
+
+// RingAlarm fires the key's first alarm, by time and then name. It advances the key's time to that of the alarm, if that is
+// later. It returns hedgerow.ErrNotFound without an alarm. After hedgerow.ErrHandlerFailed the alarm stays, and can fire
+// again at once: no pause and no limit of attempts applies.
+func (k *OfflineKey[T]) RingAlarm() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.alarms) == 0 {
+		return &hedgerow.Error{Code: hedgerow.ErrNotFound, Message: fmt.Sprintf("%q has no alarm: send a message that sets one", k.key)}
+	}
+	return k.fire(k.alarmsInOrder()[0])
+}
+
+// RingNamedAlarm is like [OfflineKey.RingAlarm], for this alarm. It fires no earlier one.
+func (k *OfflineKey[T]) RingNamedAlarm(alarm hedgerow.Alarm[T]) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	pending := k.alarms[string(alarm)]
+	if pending == nil {
+		return &hedgerow.Error{Code: hedgerow.ErrNotFound, Message: fmt.Sprintf("%q has no alarm %q: send a message that sets it", k.key, alarm)}
+	}
+	return k.fire(pending)
+}
+
+// AlarmIn returns the delay with which the key's alarm without a name was set. isSet is false if it is not pending.
+func (k *OfflineKey[T]) AlarmIn() (delay time.Duration, isSet bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if alarm := k.alarms[plainAlarm]; alarm != nil {
+		return alarm.delay, true
+	}
+	return 0, false
+}
+
+// AlarmTime returns the time of the key's alarm without a name, in UTC. isSet is false if it is not pending.
+func (k *OfflineKey[T]) AlarmTime() (at time.Time, isSet bool) { return k.timeOf(plainAlarm) }
+
+// NamedAlarmTime is like [OfflineKey.AlarmTime], for this alarm. The test fails if the handlers' Alarms lack the name.
+func (k *OfflineKey[T]) NamedAlarmTime(alarm hedgerow.Alarm[T]) (at time.Time, isSet bool) {
+	k.t.Helper()
+	if k.declarationOf(string(alarm)) == nil {
+		k.t.Errorf("NamedAlarmTime: no alarm has the name %q: correct it, or add it to Alarms", alarm)
+	}
+	return k.timeOf(string(alarm))
+}
+
+func (k *OfflineKey[T]) timeOf(name string) (at time.Time, isSet bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if alarm := k.alarms[name]; alarm != nil {
+		return alarm.time.UTC(), true
+	}
+	return time.Time{}, false
+}
+
+// declarationOf returns nil for an undeclared name.
+func (k *OfflineKey[T]) declarationOf(name string) *pb.NamedAlarmHandler {
+	for _, each := range k.declared.NamedAlarms.GetHandlers() {
+		if each.Name == name {
+			return each
+		}
+	}
+	return nil
+}
+
+func (k *OfflineKey[T]) alarmsInOrder() []*offlineAlarm {
+	return slices.SortedFunc(maps.Values(k.alarms), func(a, b *offlineAlarm) int {
+		return cmp.Or(a.time.Compare(b.time), cmp.Compare(a.name, b.name))
+	})
+}
+
+// fireDueAlarms gives one attempt to each alarm that is due now, and logs the failures. An alarm that one of those steps
+// makes due is not among them.
+func (k *OfflineKey[T]) fireDueAlarms() {
+	isLater := func(alarm *offlineAlarm) bool { return alarm.time.After(k.now) }
+	for _, due := range slices.DeleteFunc(k.alarmsInOrder(), isLater) {
+		alarm := k.alarms[due.name] // an earlier alarm may have changed it
+		if alarm == nil || isLater(alarm) {
+			continue
+		}
+		if err := k.fire(alarm); err != nil && alarm.name == plainAlarm {
+			k.t.Logf("the due alarm of %q has failed: %v", k.key, err)
+		} else if err != nil {
+			k.t.Logf("the due alarm %q of %q has failed: %v", alarm.name, k.key, err)
+		}
+	}
+}
+
+func (k *OfflineKey[T]) fire(alarm *offlineAlarm) error {
+	if alarm.time.After(k.now) {
+		k.now = alarm.time
+	}
+	alarm.attempts++
+	timeoutMs := k.declared.AlarmTimeoutMs
+	if alarm.name != plainAlarm {
+		timeoutMs = k.declarationOf(alarm.name).GetTimeoutMs()
+	}
+	timeout := cmp.Or(time.Duration(timeoutMs)*time.Millisecond, alarmTimeout)
+	_, err := k.step(context.Background(), timeout, &pb.Delivery{Attempt: alarm.attempts, Step: k.stepInput(alarm)}, alarm)
+	return err
+}
+
+// stepInput takes nil for a message.
+func (k *OfflineKey[T]) stepInput(firing *offlineAlarm) *pb.StepInput {
+	input := &pb.StepInput{State: k.stored, IsAlarm: firing != nil, NamedAlarms: &pb.NamedAlarmTimes{}}
+	if firing != nil && firing.name != plainAlarm {
+		input.AlarmName = &firing.name
+	}
+	for name, alarm := range k.alarms {
+		switch {
+		case alarm == firing:
+		case name == plainAlarm:
+			input.AlarmTime = timestamppb.New(alarm.reported)
+		default:
+			input.NamedAlarms.Times = append(input.NamedAlarms.Times, &pb.NamedAlarmTime{Name: name, AtMs: float64(alarm.reported.UnixMilli())})
+		}
+	}
+	return input
+}
+
+// changeAlarms commits the alarms of a step that has succeeded. firing is nil for a message.
+func (k *OfflineKey[T]) changeAlarms(change *pb.StepChange, firing *offlineAlarm) {
+	if firing != nil {
+		delete(k.alarms, firing.name)
+	}
+	if change.Delete {
+		clear(k.alarms)
+	}
+	k.changeAlarm(&pb.NamedAlarmChange{Name: plainAlarm, AlarmInMs: change.AlarmInMs, AlarmAtMs: change.AlarmAtMs, CancelAlarm: change.CancelAlarm})
+	for _, named := range change.NamedAlarms.GetChanges() {
+		k.changeAlarm(named)
+	}
+}
+
+func (k *OfflineKey[T]) changeAlarm(change *pb.NamedAlarmChange) {
+	if change.CancelAlarm {
+		delete(k.alarms, change.Name)
+	}
+	if change.AlarmInMs == nil {
+		return
+	}
+	alarm := &offlineAlarm{name: change.Name, delay: time.Duration(math.Round(*change.AlarmInMs * float64(time.Millisecond)))}
+	alarm.time = k.now.Add(alarm.delay + time.Millisecond - 1).Truncate(time.Millisecond)
+	alarm.reported = alarm.time
+	if change.AlarmAtMs == nil && !k.isTimeSet {
+		alarm.reported = time.Now().Add(alarm.delay) // for a handler that compares it with time.Now
+	}
+	if pending := k.alarms[alarm.name]; pending != nil && alarm.name != plainAlarm && alarm.delay == 0 {
+		alarm.attempts = pending.attempts // as on a node, a due time keeps the count
+	}
+	k.alarms[alarm.name] = alarm
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"log/slog"
+	"slices"
 )
 
 // AnyClient is a [*Client] or an [*AttachedNode], such as [Step.Node].
@@ -28,6 +29,14 @@ type ActorHandle[T any] struct {
 	actor  Actor[T]
 	client *Client
 	key    string
+	// nil: calls have no id.
+	callID *callID
+}
+
+// callID has the arguments of WithID.
+type callID struct {
+	id      string
+	options []IDOption
 }
 
 // At returns the handle of the actor whose key is the prefix and the id. It makes no request, and the actor need not exist.
@@ -43,11 +52,25 @@ func (a Actor[T]) At(client AnyClient, id string) ActorHandle[T] {
 // Key returns the actor's key.
 func (h ActorHandle[T]) Key() string { return h.key }
 
+// WithID returns a handle whose call takes effect once, however often you make it:
+//
+//	err := Pay.Call(ctx, Subscriptions.At(cluster, "ann").WithID(event.ID), event.Cents)
+//
+// For a day, or [IDTTL], each retry gets the first result or rejection. The id belongs to this actor, and with another method
+// or other arguments it fails with [ErrConflict]. [Client.SendToOwnerOnce] has the other rules. Reads ignore the id.
+func (h ActorHandle[T]) WithID(id string, options ...IDOption) ActorHandle[T] {
+	h.callID = &callID{id, slices.Clone(options)}
+	return h
+}
+
 // Send sends a call in its JSON form, such as {"method":"bid","args":["ann",12]}, and returns the JSON of the result. It
 // serves a method that no constant can describe, such as one with five arguments.
 func (h ActorHandle[T]) Send(ctx context.Context, call []byte) (reply []byte, err error) {
 	if failure := h.check(); failure != nil {
 		return nil, failure
+	}
+	if h.callID != nil {
+		return h.client.SendToOwnerOnce(ctx, h.key, h.callID.id, call, h.callID.options...)
 	}
 	return h.client.SendToOwner(ctx, h.key, call)
 }
@@ -55,17 +78,25 @@ func (h ActorHandle[T]) Send(ctx context.Context, call []byte) (reply []byte, er
 // State reads the stored state, and needs no owner. An absent or deleted key has the initial state. The error is
 // [ErrNoHandler] for a state of a later version, and [ErrHandlerFailed] for one that does not fit T or whose migration fails.
 // A stored field that T lacks is logged once.
-func (h ActorHandle[T]) State(ctx context.Context) (none T, _ error) {
+func (h ActorHandle[T]) State(ctx context.Context) (T, error) {
+	state, _, err := h.FindState(ctx)
+	return state, err
+}
+
+// FindState is like [ActorHandle.State], and also reports whether the actor has a stored state. It has one from the first
+// step that changes the state or sets an alarm, until it is deleted.
+func (h ActorHandle[T]) FindState(ctx context.Context) (state T, found bool, err error) {
 	states, failure := h.stateType()
 	if failure != nil {
-		return none, failure
+		return state, false, failure
 	}
 	entry, found, err := h.client.Get(ctx, h.key)
 	if err != nil {
-		return none, err
+		return state, false, err
 	}
 	entry.Deleted = !found
-	return h.decode(states, entry)
+	state, err = h.decode(states, entry)
+	return state, found, err
 }
 
 // Watch yields the current state, as [ActorHandle.State] reads it, and then each new state:

@@ -18,6 +18,8 @@ type policy struct {
 	what string
 	// A second attempt could take effect twice, so only attempts without an effect are repeated.
 	atMostOnce bool
+	// With atMostOnce: the node recognizes the call by its id, so one attempt follows a failure of the node itself.
+	hasCallID bool
 	// The call changes something, so its error must say if an earlier attempt may have succeeded.
 	writes bool
 	// The conditions of a write, which decide whether a conflict is permanent.

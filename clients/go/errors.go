@@ -75,6 +75,8 @@ type Error struct {
 	cause error
 	// For ErrConflict: a condition failed. Otherwise the write's id exists already.
 	hasCurrent bool
+	// Whether a node has sent the error.
+	isFromNode bool
 	// HTTP status of a response that no node has sent. Else 0.
 	proxyStatus int
 	// Whether a request has failed because this process was blocked.
@@ -163,6 +165,7 @@ func nodeError(message string, detail *pb.ErrorDetail) *Error {
 		Rejection:  Rejection{Code: detail.Rejection.GetCode(), Text: detail.Rejection.GetText()},
 		Lost:       RecordRange{From: int64(detail.Lost.GetFrom()), To: int64(detail.Lost.GetTo())},
 		hasCurrent: detail.Current != nil,
+		isFromNode: true,
 	}
 }
 

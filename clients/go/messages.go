@@ -39,6 +39,7 @@ func (c *Client) Send(ctx context.Context, data []byte) ([]byte, error) {
 // SendToOwner sends a message to the handler of a key's owner, at most once, and returns the reply. The nodes need
 // --shards. In a [Handler], pass its context on: the node then finds a cycle of keys that wait for each other, and
 // fails it with [ErrConflict] after 9/10 of the timeout. If the handler refuses the message, the error is [ErrRejected].
+// [Client.SendToOwnerOnce] is safe to retry.
 func (c *Client) SendToOwner(ctx context.Context, key string, data []byte) ([]byte, error) {
 	request := &pb.SendToOwnerRequest{Key: key, Data: data, Callers: callersOf(ctx)}
 	response, err := call(ctx, c, policy{what: "SendToOwner", atMostOnce: true}, api.SendToOwner, request)

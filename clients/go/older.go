@@ -53,14 +53,22 @@ func olderTopicsError(message string, code Code) *Error {
 	return newError(ErrNotSupported, nil, "the node is of an older release, which has no topics: update the nodes")
 }
 
-// callSince070 is like call, for the methods of spill handles and streams. It names the release that an older node lacks.
+// callSince070 is callSince for the methods of spill handles and streams.
 func callSince070[Request, Response any](
 	ctx context.Context, c *Client, p policy,
 	method func(api, context.Context, Request) (Response, error), request Request,
 ) (Response, error) {
+	return callSince(ctx, c, "0.7.0", p, method, request)
+}
+
+// callSince is like call, for a method that came with this release. It names the release that an older node lacks.
+func callSince[Request, Response any](
+	ctx context.Context, c *Client, release string, p policy,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
 	response, err := call(ctx, c, p, method, request)
 	if err != nil && isUnknownMethod(asError(err)) {
-		err = newError(ErrNotSupported, nil, "%s: the node is of an older release: update the nodes to 0.7.0 or later", p.what)
+		err = newError(ErrNotSupported, nil, "%s: the node is of an older release: update the nodes to %s or later", p.what, release)
 	}
 	return response, err
 }

@@ -78,10 +78,14 @@ func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
 		return false
 	}
 	pause, remaining := r.client.retryDelay(r.attempt, r.last), time.Until(r.deadline)
-	if !r.isSafeToRepeat() || r.wasLastWait(remaining) || r.isTooLate(pause, remaining-r.margin) {
+	retriesByID := r.policy.hasCallID && !r.hadUnknownOutcome && r.last.isNodeFailure()
+	if retriesByID {
+		pause = 0 // it happens once, so it needs no back-off
+	}
+	if !(retriesByID || r.isSafeToRepeat()) || r.wasLastWait(remaining) || r.isTooLate(pause, remaining-r.margin) {
 		return false
 	}
-	if r.policy.writes && r.last.isOutcomeUnknown() {
+	if retriesByID || (r.policy.writes && r.last.isOutcomeUnknown()) {
 		r.hadUnknownOutcome = true
 	}
 	r.attempt++
@@ -115,11 +119,19 @@ func (r *retrier) finalError(ctx context.Context) *Error {
 	if last.Code == ErrTimeout && last.cause == nil {
 		last.cause = context.DeadlineExceeded // the node has noticed the deadline first
 	}
-	if !r.hadUnknownOutcome || last.isOutcomeUnknown() || last.isPermanentRefusal(r.policy.conditions) {
+	if !r.hadUnknownOutcome || last.isOutcomeUnknown() || r.holdsForEarlierAttempts(last) {
 		return last
 	}
 	// last is not wrapped: errors.Is must not find a code that implies that the call had no effect.
 	return newError(ErrOutcomeUnknown, ctx.Err(), "an earlier attempt may have succeeded; %s", last.Message)
+}
+
+// holdsForEarlierAttempts reports whether a refusal proves that no attempt of the call had an effect.
+func (r *retrier) holdsForEarlierAttempts(refusal *Error) bool {
+	if r.policy.hasCallID {
+		return refusal.isRecordedRejection()
+	}
+	return refusal.isPermanentRefusal(r.policy.conditions)
 }
 
 // interruptedError is the error of a call whose context has ended.

@@ -1,0 +1,52 @@
+package hedgerow
+
+import (
+	"context"
+	"iter"
+	"strings"
+)
+
+// ActorEntry is one actor of [Actor.List].
+type ActorEntry[T any] struct {
+	// The key without the prefix, for [Actor.At].
+	ID    string
+	State T
+}
+
+// List yields the actors that have a stored state, all as of one moment, in the database's order of their keys. It reads
+// each page when the loop reaches it, and needs no owner:
+//
+//	for each, err := range Subscriptions.List(ctx, cluster) { … }
+//
+// An error is the last item. A state that [ActorHandle.State] cannot read gives that error, which names the key.
+func (a Actor[T]) List(ctx context.Context, client AnyClient) iter.Seq2[ActorEntry[T], error] {
+	return func(yield func(ActorEntry[T], error) bool) {
+		if err := a.list(ctx, client, func(each ActorEntry[T]) bool { return yield(each, nil) }); err != nil {
+			yield(ActorEntry[T]{}, err)
+		}
+	}
+}
+
+func (a Actor[T]) list(ctx context.Context, client AnyClient, yield func(ActorEntry[T]) bool) error {
+	if client == nil || client.asClient() == nil {
+		return usageError("Actor.List has no client: give one; a step has a Node only at a real node")
+	}
+	if failure := a.prefixError("Actor"); failure != nil {
+		return failure
+	}
+	states, failure := newStateType("Actor", a.Initial, a.Version, a.Migrate)
+	if failure != nil {
+		return failure
+	}
+	for entry, err := range client.asClient().List(ctx, a.Prefix) {
+		if err != nil {
+			return err
+		}
+		id := strings.TrimPrefix(entry.Key, a.Prefix)
+		state, err := a.At(client, id).decode(states, entry)
+		if err != nil || !yield(ActorEntry[T]{id, state}) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package hedgerow
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// IDOption configures the id of [ActorHandle.WithID] or [Client.SendToOwnerOnce].
+type IDOption func(*pb.SendToOwnerOnceRequest)
+
+// IDTTL sets the time for which the id is remembered, from 1 second to 3,650 days. Default: a day.
+func IDTTL(ttl time.Duration) IDOption {
+	return func(r *pb.SendToOwnerOnceRequest) { r.IdTtl = durationpb.New(ttl) }
+}
+
+// SendToOwnerOnce is like [Client.SendToOwner], for a key with a state. All calls of the key with this id take effect once,
+// and get the first reply or rejection, even after a delete of the key. Failures are not remembered. So after any error
+// you can retry the call with the same id and data.
+//
+// The id has 1 to 256 bytes. With other data it fails with [ErrConflict]. A reply above 64 KiB is [ErrTooLarge], and nothing
+// is stored. Nodes before release 0.8.0 refuse the call with [ErrNotSupported].
+//
+// If its node fails, the client retries the call once. Further attempts could take a call that kills its process to every pod.
+func (c *Client) SendToOwnerOnce(ctx context.Context, key, id string, data []byte, options ...IDOption) ([]byte, error) {
+	request := &pb.SendToOwnerOnceRequest{Key: key, Id: id, Data: data, Callers: callersOf(ctx)}
+	for _, option := range options {
+		option(request)
+	}
+	p := policy{what: "SendToOwnerOnce", atMostOnce: true, hasCallID: true}
+	response, err := callSince(ctx, c, "0.8.0", p, api.SendToOwnerOnce, request)
+	return response.GetData(), err
+}
+
+// isNodeFailure reports whether the called node itself has failed. A node that reports an unknown outcome has retried already.
+func (e *Error) isNodeFailure() bool {
+	return e.Code == ErrStopped || (e.Code == ErrOutcomeUnknown && !e.isFromNode)
+}
+
+// isRecordedRejection reports whether a call with an id keeps this error as its result. A reserved code means an invalid
+// call, which another owner may have accepted.
+func (e *Error) isRecordedRejection() bool {
+	return e.Code == ErrRejected && !strings.HasPrefix(e.Rejection.Code, "hedgerow.")
+}

@@ -19,7 +19,7 @@ class Subscription:
 
     @hedgerow.method
     def start(self, step: hedgerow.Step, charge_in: float, remind_in: float, plain_in: float) -> None:
-        step.set_alarm(HOUR, Subscription.charge)  # the next call replaces it
+        step.set_alarm(HOUR, Subscription.remind)  # a later call replaces it
         step.set_alarm(charge_in, Subscription.charge)
         step.set_alarm_at(step.time + timedelta(seconds=remind_in), Subscription.remind)
         step.set_alarm(plain_in)

@@ -3,8 +3,10 @@
 import asyncio
 import uuid
 from collections.abc import Iterator
+from dataclasses import dataclass
 from unittest.mock import patch
 
+import pydantic
 import pytest
 from attached import attach, attach_node
 from nodes import LONG, Node, connect, connect_async, raises
@@ -18,16 +20,31 @@ from hedgerow._transport.call_with_id import send_call_with_id
 BAD_GATEWAY = Response(502, "text/html", b"")
 
 
+class Label(pydantic.BaseModel):
+    numbers: set[int]
+
+
+@hedgerow.actor("parcels/")
+@dataclass
+class Parcel:
+    labels: int = 0
+
+    @hedgerow.method
+    def add(self, step: hedgerow.Step, label: Label) -> int:
+        self.labels += 1
+        return self.labels
+
+
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     def relay(state: object, data: bytes, step: hedgerow.Step) -> bytes:
         return step.node.send_to_owner("subscriptions/relayed", data, id="inner")
 
-    prefixes = ("--state-prefix=subscriptions/", "--state-prefix=relays/")
+    prefixes = ("--state-prefix=subscriptions/", "--state-prefix=relays/", "--state-prefix=parcels/")
     relays = {"relays/": hedgerow.KeyState(dict, on_message=relay)}
     with (
         attach_node(tmp_path_factory.mktemp("node"), *prefixes, lease=LONG // 2) as node,
-        attach(node.url, actors=[Subscription], key_states=relays),
+        attach(node.url, actors=[Subscription, Parcel], key_states=relays),
     ):
         yield node
 
@@ -49,6 +66,14 @@ def test_a_retry_from_any_client_gets_the_first_result_or_rejection_without_a_st
             with raises("rejected", "pay more than 15"):
                 subscription.with_id("refused").call(Subscription.pay, 1)
             subscription.call(Subscription.close)
+
+
+def test_the_order_of_a_set_in_a_model_causes_no_conflict(server: Node) -> None:
+    """The order of a set of texts differs between processes. That of these numbers differs in one."""
+    labels = [Label.model_validate({"numbers": numbers}) for numbers in ([0, 64], [64, 0])]
+    assert labels[0].model_dump_json() != labels[1].model_dump_json()
+    with connect(server.url) as cluster:
+        assert [cluster.actor(Parcel, "1").with_id("a").call(Parcel.add, label) for label in labels] == [1, 1]
 
 
 def test_a_call_with_an_id_from_a_handler_names_its_callers(server: Node) -> None:

@@ -1,5 +1,6 @@
 """The JSON of one parameter of a method, or of its result."""
 
+from collections.abc import Set
 from typing import Any
 
 from .._states.alterations import Alteration
@@ -8,6 +9,7 @@ from .._states.converters import Decoding, Encoding, MisfitError
 from .._states.differences import differences_after
 from .._states.field_warnings import FieldWarnings
 from .._states.json_text import Path, text_of
+from .._states.parts import parts_of
 from .unset_fields import UnsetFields, unset_fields_of
 
 _NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or make the type optional"
@@ -24,13 +26,15 @@ class CallValue:
         """Values of these types are their own JSON."""
         self._warnings = FieldWarnings()
 
-    def dump(self, value: object, unset: UnsetFields | None = None, path: Path = ()) -> str:
-        """Adds the value's unset fields to `unset`, under `path`."""
+    def dump(self, value: object, unset: UnsetFields | None = None, path: Path = (), is_stable: bool = False) -> str:
+        """Adds the value's unset fields to `unset`, under `path`. A stable text is the same in every process."""
         if type(value) in self.plain:
             return text_of(value)
         tree = self._converter.encode(value, encoding := Encoding())
         for difference in differences_after(self._converter, value, tree, encoding):
             self._warnings.warn_of_difference(self.name, difference)
+        if is_stable and self.has_models:
+            _sort_sets(value, tree)
         if unset is not None and self.has_models:
             unset |= unset_fields_of(value, tree, path)
         return text_of(tree)
@@ -52,3 +56,10 @@ class CallValue:
         for each in alterations:
             self._warnings.warn_of_alteration(self.name, each, tree)
         return value
+
+
+def _sort_sets(value: object, tree: object) -> None:
+    """Pydantic writes a set in the order of its hashes, which differ between processes."""
+    for part in reversed(list(parts_of(value, tree))):  # inner sets first
+        if isinstance(part.value, Set) and type(part.tree) is list:
+            part.tree.sort(key=text_of)

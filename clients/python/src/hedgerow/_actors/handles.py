@@ -38,8 +38,9 @@ class _Handle(Generic[Actor]):
         after `timeout` or `outcome_unknown`, make the same call again. If the client's node fails, the client retries
         once by itself.
 
-        The id belongs to this actor and to one call: another method or other arguments raise `conflict`. A result over
-        64 KiB raises `too_large`, and nothing is stored. A node before 0.8.0 raises `not_supported`.
+        The id belongs to this actor and to one call: another method or other arguments raise `conflict`. So pass no
+        argument that varies, such as the present time. A result over 64 KiB raises `too_large`, and nothing is stored.
+        A node before 0.8.0 raises `not_supported`.
 
         Example:
             subscription.with_id(event.id).call(Subscription.start)
@@ -89,7 +90,7 @@ class ActorHandle(_Handle[Actor]):
             price = auction.call(Auction.bid, "ann", amount=10)
         """
         declared = self._actor.method_of(method)
-        message = declared.encode_call(args, kwargs)
+        message = declared.encode_call(args, kwargs, is_stable=self._call_id is not None)
         with translating_refusals(self.key):
             reply = self._cluster.send_to_owner(
                 self.key, message, id=self._call_id, id_ttl=self._call_id_ttl, timeout=self._timeout
@@ -144,7 +145,7 @@ class AsyncActorHandle(_Handle[Actor]):
             price = await auction.call(Auction.bid, "ann", amount=10)
         """
         declared = self._actor.method_of(method)
-        message = declared.encode_call(args, kwargs)
+        message = declared.encode_call(args, kwargs, is_stable=self._call_id is not None)
         with translating_refusals(self.key):
             reply = await self._cluster.send_to_owner(
                 self.key, message, id=self._call_id, id_ttl=self._call_id_ttl, timeout=self._timeout

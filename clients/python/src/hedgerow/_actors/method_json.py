@@ -34,12 +34,16 @@ class MethodJson:
         self._result = CallValue(whole := f"the result of {title}", value_type_for(kind, function, returned, whole))
         self._has_models = any(each.has_models for each in (*self._arguments, self._result))
 
-    def encode_call(self, args: Sequence[object], kwargs: Mapping[str, object]) -> str:
-        """Omits the last arguments that the sender has not given, so the owner's defaults apply. Raises TypeError."""
+    def encode_call(self, args: Sequence[object], kwargs: Mapping[str, object], *, is_stable: bool = False) -> str:
+        """Omits the last arguments that the sender has not given, so the owner's defaults apply. Raises TypeError.
+
+        A call with an id must be stable: the node compares its bytes with those of a retry from another process.
+        """
         if kwargs or not self._min_count <= len(args) <= self._max_positional:
             args = self._bind(args, kwargs)
         unset: UnsetFields = {}
-        texts = ",".join([_dump_argument(self._arguments[n], value, unset, n) for n, value in enumerate(args)])
+        arguments = self._arguments
+        texts = ",".join([_dump_argument(arguments[n], value, unset, n, is_stable) for n, value in enumerate(args)])
         further = f',"unset":{dump_tree(list(unset.items()))}' if self._has_models else ""
         return f'{{"method":{dump_tree(self.name)},"args":[{texts}]{further}}}'
 
@@ -117,9 +121,11 @@ def invalid_call_error(error: MisfitError | RecursionError, whole: str) -> Rejec
     return Rejected(INVALID_CALL, describe(error, whole) + (fix and f": {fix}"))
 
 
-def _dump_argument(argument: CallValue, value: object, unset: UnsetFields | None, index: int) -> str:
+def _dump_argument(
+    argument: CallValue, value: object, unset: UnsetFields | None, index: int, is_stable: bool = False
+) -> str:
     try:
-        return argument.dump(value, unset, (index,))
+        return argument.dump(value, unset, (index,), is_stable)
     except (MisfitError, RecursionError) as error:
         fix = fix_of(error, "give a value of the annotated type")
         raise TypeError(f"{describe(error, argument.name)}: {fix}") from None

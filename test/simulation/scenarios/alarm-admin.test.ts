@@ -155,6 +155,42 @@ test("a retry leaves an alarm alone that a step has replaced since the read", ()
   ]);
 });
 
+test("a retry reads a row again that has changed since the read, and still has a failed alarm", () => {
+  const { story, hook } = racingStory("newest");
+  story.insert("games/1", FAILED);
+  hook.race = () => story.insert("games/1", FAILED);
+  expect(story.value(story.alarmsOf(story.leader).admin.retry(ALL, {})).retried).toBe(1);
+  story.untilRung(["games/1"], 1_000);
+});
+
+test.each([
+  [0, [250]],
+  [4_000, [200, 50]],
+])("if reads take %d ms, a retry of 250 alarms has the pages %j", (readMs, expected) => {
+  let delayMs = 0;
+  const store = changedStore({
+    log: (log) => ({
+      async newest(...call) {
+        if (delayMs > 0) await story.sleep(delayMs);
+        return await log.newest(...call);
+      },
+    }),
+  });
+  const story: AlarmStory = new AlarmStory({ ...QUIET, store });
+  const keys = story.keys("games/", 250);
+  for (const key of keys) story.insert(key, FAILED);
+  delayMs = readMs;
+  const pages: number[] = [];
+  let after = "";
+  do {
+    const page = story.value(story.alarmsOf(story.leader).admin.retry({ ...ALL, after }, {}));
+    pages.push(page.retried);
+    after = page.next;
+  } while (after !== "");
+  expect(pages).toEqual(expected);
+  story.untilRung(keys, 1_000);
+});
+
 /** Deletes the states with a prefix, and leaves their alarms. */
 function deleteAsOlderLeader(story: AlarmStory, prefix: string): void {
   const { statePrefixes, writer } = story.leader.core.log;

@@ -215,7 +215,7 @@ test("an alarm is shown from its second failure, counts as failed after ten, goe
   expect([story.alarm, Object.keys(story.named ?? {})]).toEqual([null, ["renew"]]);
 });
 
-test("a retry of the alarm without a name does not discard the step of a name that runs", () => {
+test("a retry of the alarm without a name waits for the step of a name that runs, and does not discard it", () => {
   const story = new NamesStory({ renew: {} });
   story.service.failing.add("plain");
   story.service.onAlarm = (name) => name === "renew" && story.sleep(500);
@@ -223,15 +223,15 @@ test("a retry of the alarm without a name does not discard the step of a name th
   story.untilCount("plain", 4, 60_000);
   story.send("renew:200");
   story.untilCount("renew", 1, 1_000);
-  expect(story.retry()).toBe(0);
+  expect(story.retry()).toBe(1);
   story.pass(2_000);
-  expect(story.service.count("renew")).toBe(1);
+  expect([story.service.count("renew"), story.service.count("plain")]).toEqual([1, 5]);
 });
 
-test("a retry does not discard the step of another name that runs", () => {
+test("a retry skips a key while another name runs for long, and does not discard that step", () => {
   const story = new NamesStory({ charge: { attempts: 1 }, renew: {} });
   story.service.failing.add("charge");
-  story.service.onAlarm = (name) => name === "renew" && story.sleep(500);
+  story.service.onAlarm = (name) => name === "renew" && story.sleep(3_000);
   story.send("charge:0 renew:200");
   story.untilCount("renew", 1, 1_000);
   expect(story.retry()).toBe(0);

@@ -39,7 +39,7 @@ export type {
   SendContext,
 } from "./api/handlers.ts";
 export { jsonOf, textOf } from "./portable/message-data.ts";
-export type { ActorCalls, ActorHandle, ActorKey } from "./api/actor-handles.ts";
+export type { ActorCalls, ActorHandle, ActorKey, ListedActor } from "./api/actor-handles.ts";
 export type { ActorParameter } from "./api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors } from "./api/actors.ts";
 export { actor, method } from "./portable/actor.ts";

@@ -1,4 +1,4 @@
-import type { ActorHandle, CallableActor } from "./actor-handles.ts";
+import type { ActorHandle, CallableActor, ListedActor } from "./actor-handles.ts";
 import type {
   DeleteOptions,
   GetOptions,
@@ -270,6 +270,18 @@ export interface Cluster extends AsyncDisposable {
     declaration: CallableActor<State, Methods>,
     id: string,
   ): ActorHandle<State, Methods>;
+  /**
+   * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
+   * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
+   * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one.
+   *
+   * @example
+   * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);
+   */
+  listActors<State extends object>(
+    declaration: CallableActor<State>,
+    options?: CallOptions,
+  ): AsyncIterableIterator<ListedActor<State>>;
   /**
    * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
    * order. A member that stops before the message reaches it has no reply.

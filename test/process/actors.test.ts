@@ -1,5 +1,6 @@
 // Typed actors on real nodes: served by the library, and by an attached process.
 import { describe, expect, test } from "bun:test";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { attach, connect } from "../../src/client/node.ts";
 import {
@@ -126,6 +127,48 @@ describe.each([
     await cluster.put(show.key, '{"__hedgerow_version":2,"takings":"many"}');
     expect(await failureOf(show.watch().next())).toMatchObject({ code: "handler_failed" });
   });
+
+  test("a list has the stored actors in the order of their keys, migrated, and names one that does not fit", async () => {
+    const cluster = await startWith([Show]);
+    const listed = () => Array.fromAsync(cluster.listActors(Show));
+    const [a, b, gone] = ["a", "b/1", "gone"].map((id) => cluster.actor(Show, id));
+    expect([await listed(), await a?.findState()]).toEqual([[], undefined]);
+
+    await b?.sell(2);
+    await gone?.sell(1);
+    await gone?.remove();
+    for (const key of ["shows/a", "shows/", "showsa"]) await cluster.put(key, '{"revenue":500}');
+    const migrated = { takings: 500, endedAt: 0 };
+    expect(await listed()).toEqual([
+      { id: "a", state: migrated },
+      { id: "b/1", state: { takings: 2, endedAt: 0 } },
+    ]);
+    expect([await a?.findState(), await gone?.findState()]).toEqual([migrated, undefined]);
+
+    await cluster.put("shows/c", '{"__hedgerow_version":2,"takings":"many"}');
+    const unfit = { code: "handler_failed", message: expect.stringContaining('"shows/c"') };
+    expect(await failureOf(listed())).toMatchObject(unfit);
+    expect(await failureOf(cluster.actor(Show, "c").findState())).toMatchObject(unfit);
+  });
+});
+
+test("a token whose scope reads a prefix lists its actors over several pages, and no others", async () => {
+  const folder = await testFolder();
+  const [full, scoped] = ["full-0123456789abcdef", "shows-0123456789abcdef"];
+  const file = join(folder, "tokens");
+  await writeFile(file, `rw ${full}\nscope viewer ${scoped} ro:shows/*\n`, { mode: 0o600 });
+  const { url } = await serve(folder, [...FLAGS, "--client-token-file", file]);
+  await using writer = connect(url, { ...QUIET, token: full });
+  await using viewer = connect(url, { ...QUIET, token: scoped });
+  const ids = Array.from({ length: 1_100 }, (_, n) => `${n}`.padStart(4, "0"));
+  for (let start = 0; start < ids.length; start += 100) {
+    const keys = ids.slice(start, start + 100).map((id) => `shows/${id}`);
+    await writer.transaction({ put: keys.map((key) => ({ key, value: "{}" })) });
+  }
+  expect(await Array.fromAsync(viewer.listActors(Unversioned), ({ id }) => id)).toEqual(ids);
+  expect(await viewer.actor(Unversioned, "0007").findState()).toEqual(Unversioned.initial);
+  const Foreign = actor({ ...Unversioned, prefix: "games/" });
+  expect(await failureOf(viewer.listActors(Foreign).next())).toMatchObject({ code: "forbidden" });
 });
 
 test("a node of 0.6.0 is refused for a version, and serves an actor without one", async () => {

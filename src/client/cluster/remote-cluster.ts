@@ -14,6 +14,7 @@ import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
 import { scan, scanHistory, scanKeys } from "../../portable/key-scans.ts";
 import { actorHandle } from "../../portable/actor-handle.ts";
+import { listActors } from "../../portable/actor-list.ts";
 import { KeyUpdater } from "../../portable/key-updater.ts";
 import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
@@ -145,6 +146,9 @@ export class RemoteCluster implements ConnectedClient {
       declaration,
       id,
     );
+
+  readonly listActors: Cluster["listActors"] = (declaration, options) =>
+    listActors(this, this.parts.logger, declaration, options);
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
     this.call(() => {

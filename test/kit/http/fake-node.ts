@@ -101,6 +101,7 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     getEntry: async (key) => (await node.get(key))[0],
     scan: notFaked,
     scanKeys: notFaked,
+    listActors: notFaked,
     history: notFaked,
     list: notFaked,
     mirror: notFaked,

@@ -36,6 +36,7 @@ const best: Bid | null = await auction.best();
 const ends: Date = await auction.ends(1);
 await Promise.all([auction.find({ name: "" }), auction.find({ name: "" }, ""), auction.at([1], "")]);
 for await (const { price } of auction.watch()) prices.push(price, (await auction.state()).price);
+for await (const { id, state } of node.listActors(Auction)) prices.push(id.length, state.price, (await auction.findState())?.price ?? 0);
 
 await auction.bid("ann", "lots"); // 'string' is not assignable to parameter of type 'number'
 await auction.bid("ann"); // Expected 2 arguments
@@ -44,6 +45,8 @@ await auction.at(1, new Date()); // 'Date' is not assignable
 const text: string = await auction.bid("ann", 1); // 'number' is not assignable to type 'string'
 await auction.retract(); // 'retract' does not exist
 (await auction.state()).prize; // 'prize' does not exist
+(await auction.findState()).price; // possibly 'undefined'
+for await (const { state } of connect("").listActors(Auction)) state.prize; // 'prize' does not exist
 offlineActor(Auction, { state: { price: "1" } }); // 'string' is not assignable
 const [prefix, initial, methods] = ["a/", { count: 0 }, { read: method(() => {}) }];
 actor({ prefix, methods, initial: { at: null as Date | null } }); // a Date is not JSON

@@ -13,6 +13,7 @@ import {
 import { actorHandle } from "../../../src/portable/actor-handle.ts";
 import { webRuntime } from "../../../src/runtime/web.ts";
 import { failureOf } from "../../kit/wait.ts";
+import { callerOf } from "./actor-kit.ts";
 
 const Counter = actor({
   prefix: "c/",
@@ -94,6 +95,12 @@ test("with passes its options to each call, and unknown options are refused", as
   expect([await handle.with({ timeoutMs: 5 }).add(), await handle.add()]).toEqual([5, 0]);
   expect(() => handle.with({ timeout: 5 } as object)).toThrow('no option "timeout"');
   expect(() => handle.watch({ initial: true } as object)).toThrow('no option "initial"');
+});
+
+test("an actor's own method findState is called in place of the handle's", async () => {
+  const Finder = actor({ ...Counter, methods: { findState: method([String], () => "found") } });
+  const { handle } = callerOf(Finder, async (call) => JSON.stringify(call));
+  expect(await handle().findState("x")).toBe('{"method":"findState","args":["x"]}');
 });
 
 test("if a read meets a newer state, the error names this process and not the owner", async () => {

@@ -15,6 +15,10 @@ interface Failure {
   /** Name of the process. */
   readonly process: string;
   readonly error: string;
+  readonly key?: string | undefined;
+  readonly isStep?: true | undefined;
+  /** Empty: the alarm without a name. undefined: the handler had a message. */
+  readonly alarm?: string | undefined;
 }
 
 /** The text of a handler's error that its sender gets. */

@@ -16,7 +16,7 @@ import { crashError, noStateHandlerError } from "../states/step-errors.ts";
 import type { Attachment } from "./attachment.ts";
 import { stopsInOrder } from "./crash-history.ts";
 import type { ListedGrant } from "./grants.ts";
-import { failureText } from "./handler-failures.ts";
+import { failureText, type HandlerKind } from "./handler-failures.ts";
 import type { DeliveryOutcome, DeliveryReply, OutgoingMessage } from "./outbox.ts";
 import { MAX_WAIT_SHARE } from "./process-waiters.ts";
 import type { RelayParts } from "./relay-parts.ts";
@@ -243,7 +243,7 @@ export class MessageRelay {
     const hasDied = attachment.detachedAt !== null && attachment.roles.owns;
     if (failure === null || !(hasExited || hasDied)) return outcome;
     const error = failureText(failure);
-    this.options.handlerFailures.add({ kind: "key", process: attachment.process, error });
+    this.#addFailure("key", message, attachment, error);
     throw crashError(error);
   }
 
@@ -318,21 +318,31 @@ export class MessageRelay {
     return null;
   }
 
+  #addFailure(
+    kind: HandlerKind,
+    { fields: { key, step } }: OutgoingMessage,
+    { process }: Attachment,
+    error: string,
+  ): void {
+    const alarm = step?.isAlarm === true ? (step.alarmName ?? "") : undefined;
+    this.options.handlerFailures.add({ kind, process, error, key, isStep: step && true, alarm });
+  }
+
   /** Throws `rejected`, `handler_failed` and `outcome_unknown`. */
   #replyOf(
     what: keyof typeof KINDS,
-    { signal, fields }: OutgoingMessage,
-    { process }: Attachment,
+    message: OutgoingMessage,
+    attachment: Attachment,
     outcome: Handled,
   ): DeliveryReply {
     if (outcome.case === "reply") return outcome;
     if (outcome.case !== "lost") {
       const thrown = outcome.case === "rejection" ? thrownOf(outcome.value) : outcome.value;
-      const canReject = what !== "broadcast" && fields.step?.isAlarm !== true;
+      const canReject = what !== "broadcast" && message.fields.step?.isAlarm !== true;
       if (thrown instanceof Rejected && canReject) throw rejectedError(thrown);
       const error = failureText(thrown);
       // A handler that obeys its signal reports a failure, too.
-      if (!signal.aborted) this.options.handlerFailures.add({ kind: KINDS[what], process, error });
+      if (!message.signal.aborted) this.#addFailure(KINDS[what], message, attachment, error);
       throw new HedgerowError("handler_failed", error);
     }
     const problem = `the attached process on ${this.options.node.config.address} ended without a reply`;

@@ -1,10 +1,13 @@
 // The dashboard's alarms, in headless Chromium.
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser, Page } from "playwright-core";
+import { attach } from "../../../src/client/node.ts";
+import { actor, method, silentLogger } from "../../../src/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { until } from "../../kit/wait.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { Subscription } from "../subscriptions.ts";
 import { ALARM_TOKENS, DECLINED, TroubledShop } from "../troubled-alarms.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { enterToken, type Opened, openDashboard, violations } from "./page-kit.ts";
@@ -79,6 +82,39 @@ testInBrowser(
     await shown(page, ".alarms li", DECLINED);
     expect(await page.locator("#alarms-note").textContent()).toBe(headers["grpc-message"]);
     expect(await page.locator("#alarms-view button").count()).toBe(0);
+    expect(problems).toEqual([]);
+  },
+);
+
+testInBrowser(
+  "the page names the key and the alarm of an attached service's failures, and lists an alarm from its second",
+  async () => {
+    const flags = ["--attach", "--shards", "3", "--state-prefix", "subs/"];
+    const { url } = await serve(await testFolder(), flags);
+    const fail = (): never => {
+      throw new Error(DECLINED);
+    };
+    const Broken = actor({
+      ...Subscription,
+      methods: { ...Subscription.methods, refund: method(fail) },
+      alarms: { charge: { firstPauseMs: 3_600_000, run: fail }, renew() {} },
+    });
+    await using cluster = await attach(url, { logger: silentLogger, actors: [Broken] });
+    const { page, problems } = await openDashboard(browser, url, 390);
+    atEnd(() => page.close());
+    const failure = (label: string, key: string) =>
+      shown(page, "#attention li", new RegExp(`${label} failed.* ago, for ${key}: .*${DECLINED}`));
+
+    await failureOf(cluster.actor(Broken, "bob").refund());
+    await failure("step", "subs/bob");
+    await cluster.actor(Broken, "ann").pay(1);
+    // The next attempt is the second, and then the alarm pauses for the rest of the test.
+    await cluster.put("__timers/subs/ann", '{"charge":{"at":1,"attempts":1}}');
+    await failure("alarm charge", "subs/ann");
+    await shown(page, "#attention li", "subs/1 retrying alarm");
+    await page.locator("#alarms-tab").click();
+    await shown(page, ".alarms li", /^subs\/annretrying · charge · due .* · 2 attempts/);
+    await shown(page, ".alarms li", DECLINED);
     expect(problems).toEqual([]);
   },
 );

@@ -59,15 +59,24 @@ export function showHandlerProblems(
 ): void {
   gapConcerns = gaps.map(gapConcern);
   handlerConcerns = nodes.flatMap(({ address, lastHandlerFailure: failure }): Concern[] => {
-    const { kind = "", process = "", error = "", age = "0s", count = "1" } = failure ?? {};
+    const { key, process = "", error = "", age = "0s", count = "1" } = failure ?? {};
     const seconds = Number.parseFloat(age);
     if (failure === undefined || seconds > RECENT_S) return [];
     const total = `${counted(Number(count), "failure")} on ${nodeName(address)}`;
-    const text = `${duration(seconds)} ago: ${error} (${total})`;
-    const state = stateLabel(`${HANDLERS[kind] ?? kind} failed`);
+    const text = `${duration(seconds)} ago${key ? `, for ${key}` : ""}: ${error} (${total})`;
+    const state = stateLabel(`${handlerOf(failure)} failed`);
     return [{ id: address, name: process || "unnamed", state, text }];
   });
   showFailures();
+}
+
+function handlerOf({
+  kind = "",
+  isStep,
+  alarm,
+}: NonNullable<NodeProcesses["lastHandlerFailure"]>): string {
+  if (alarm !== undefined) return `alarm ${alarm}`.trimEnd();
+  return isStep ? "step" : (HANDLERS[kind] ?? kind);
 }
 
 /** `metrics`: this node's, in Prometheus text format. */

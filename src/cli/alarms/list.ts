@@ -40,11 +40,11 @@ export default command({
       late: { ...values.SWITCH, help: "list the alarms that have been due for over 10s" },
       failed: {
         ...values.SWITCH,
-        help: "list the alarms that ring no more until a retry, or have failed ten times",
+        help: "list the alarms that fire no more until a retry, or have failed ten times",
       },
       pending: {
         ...values.SWITCH,
-        help: "list the alarms that will ring, including retrying and late ones",
+        help: "list the alarms that will fire, including retrying and late ones",
       },
     }),
     ...BULK_CLIENT_FLAGS,
@@ -68,7 +68,7 @@ export default command({
           alarms: (await Array.fromAsync(pages)).flat().map(alarmJson),
         });
       } else {
-        if (prefixes.length === 0) stderr.write("there are no state prefixes, so no alarm rings\n");
+        if (prefixes.length === 0) stderr.write("there are no state prefixes, so no alarm fires\n");
         if (counts?.prefixes.length) stdout.write(`${alarmCountsTable(counts.prefixes)}\n`);
         const causes = counts?.prefixes.flatMap(lateCauseLines) ?? [];
         if (causes.length > 0) stdout.write(`${table(causes.map((line) => [line]))}\n`);

@@ -15,14 +15,14 @@ const CALL = { timeoutMs: 2_000 };
 
 type Member = Pick<MemberStatus, "address" | "release" | "passive">;
 
-/** Checks that alarms ring. A cluster without state prefixes has no findings. `leader`: its address, or empty. */
+/** Checks that alarms fire. A cluster without state prefixes has no findings. `leader`: its address, or empty. */
 export async function checkAlarms(
   client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts" | "alarms">,
   members: readonly Member[],
   leader: string,
 ): Promise<Finding[]> {
   const isOlder = (address: string) =>
-    members.some((member) => member.address === address && ringsNoAlarms(member));
+    members.some((member) => member.address === address && firesNoAlarms(member));
   try {
     if ((await client.statePrefixes({}, CALL)).prefixes.length === 0) return [];
   } catch (error) {
@@ -31,7 +31,7 @@ export async function checkAlarms(
   }
   const owners = checkOwners(members.filter(({ address }) => address !== leader));
   if (isOlder(leader)) {
-    const problem = `the leader ${leader} has a release before 0.6.0, so no alarm rings`;
+    const problem = `the leader ${leader} has a release before 0.6.0, so no alarm fires`;
     return [failed("alarms", problem, "update that node"), ...owners];
   }
   const counted = await client.alarmCounts({}, CALL).then(
@@ -41,12 +41,12 @@ export async function checkAlarms(
   return [...owners, ...counted];
 }
 
-function ringsNoAlarms({ release }: Member): boolean {
+function firesNoAlarms({ release }: Member): boolean {
   return Bun.semver.satisfies(release || "0.1.0", "<0.6.0");
 }
 
 function checkOwners(members: readonly Member[]): Finding[] {
-  const older = members.filter((member) => !member.passive && ringsNoAlarms(member));
+  const older = members.filter((member) => !member.passive && firesNoAlarms(member));
   if (older.length === 0) return [];
   const addresses = older.map(({ address }) => address).join(", ");
   const problem = `alarms wait while a release before 0.6.0 owns their keys, as at ${addresses}`;

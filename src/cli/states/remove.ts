@@ -15,7 +15,7 @@ export default command({
     });
     if (config.json) return printJson(context.stdout, { removed: prefix, pendingAlarms });
     const alarms = `${pendingAlarms ?? "an unknown number of"} pending alarm${pendingAlarms === 1 ? "" : "s"}`;
-    const sequel = `its keys and alarms stay stored, and ${alarms} will not ring`;
+    const sequel = `its keys and alarms stay stored, and ${alarms} will not fire`;
     context.stdout.write(`removed the state prefix ${JSON.stringify(prefix)}: ${sequel}\n`);
   },
 });

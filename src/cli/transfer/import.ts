@@ -103,7 +103,7 @@ function silentAlarmsWarning(prefixes: readonly string[] | null, spool: KeySpool
     }
   }
   if (first === undefined) return null;
-  const problem = `${alarmCount(count)} may never ring, such as that of ${quotedKey(first)}`;
+  const problem = `${alarmCount(count)} may never fire, such as that of ${quotedKey(first)}`;
   const add = 'run "hedgerow states add PREFIX --trim-history"';
   return prefixes === null
     ? `${problem}, since this node has an older release: update the nodes, then ${add}`

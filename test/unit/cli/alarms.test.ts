@@ -98,7 +98,7 @@ test("doctor names a leader and owners that are too old to ring, but no passive 
     member("d:1", "0.6.0"),
   ];
   expect(await findings(members)).toEqual([
-    "FAIL the leader a:1 has a release before 0.6.0, so no alarm rings: update that node",
+    "FAIL the leader a:1 has a release before 0.6.0, so no alarm fires: update that node",
     "FAIL alarms wait while a release before 0.6.0 owns their keys, as at b:1: finish the update",
   ]);
 });

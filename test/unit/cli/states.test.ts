@@ -41,7 +41,7 @@ test("states add, list and remove change the stored prefixes, and name the fix o
   expect(await run(["states", "remove", "orders/"])).toEqual(failure(1, "states list"));
 });
 
-test("states remove refuses a declared prefix, and counts the alarms that will not ring", async () => {
+test("states remove refuses a declared prefix, and counts the alarms that will not fire", async () => {
   const { node, run } = await startStateNode(["games/"]);
   expect(await run(["states", "remove", "games/"])).toMatchObject({
     code: 1,
@@ -55,7 +55,7 @@ test("states remove refuses a declared prefix, and counts the alarms that will n
     return !partial && prefixes[1]?.pending === 1;
   });
   const { stdout } = await run(["states", "remove", "orders/"]);
-  expect(stdout).toContain("1 pending alarm will not ring");
+  expect(stdout).toContain("1 pending alarm will not fire");
   expect((await run(["states", "list"])).stdout).toBe("games/\n");
 });
 

@@ -2,9 +2,13 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"strings"
 )
+
+// PostgreSQL sorts keys by this many characters. Its order of longer keys is unknown to a client.
+const sortedKeyLength = 600
 
 // ActorEntry is one actor of [Actor.List].
 type ActorEntry[T any] struct {
@@ -13,10 +17,13 @@ type ActorEntry[T any] struct {
 	State T
 }
 
-// List yields the actors that have a stored state, all as of one moment, in the database's order of their keys. It reads
-// each page when the loop reaches it, and needs no owner:
+// List yields the actors that have a stored state, in the order of their keys. It reads each page when the loop
+// reaches it, and needs no owner:
 //
 //	for each, err := range Subscriptions.List(ctx, cluster) { … }
+//
+// The states are those of one moment, unless the loop outlasts their history, which is kept for a minute. It then
+// continues after its last actor, with newer states.
 //
 // An error is the last item. A state that [ActorHandle.State] cannot read gives that error, which names the key.
 func (a Actor[T]) List(ctx context.Context, client AnyClient) iter.Seq2[ActorEntry[T], error] {
@@ -38,7 +45,7 @@ func (a Actor[T]) list(ctx context.Context, client AnyClient, yield func(ActorEn
 	if failure != nil {
 		return failure
 	}
-	for entry, err := range client.asClient().List(ctx, a.Prefix) {
+	for entry, err := range client.asClient().listStates(ctx, a.Prefix) {
 		if err != nil {
 			return err
 		}
@@ -49,4 +56,25 @@ func (a Actor[T]) list(ctx context.Context, client AnyClient, yield func(ActorEn
 		}
 	}
 	return nil
+}
+
+// listStates is like List, but continues in a new snapshot if one expires after it has given a new key. It leaves out the
+// key that equals the prefix, since an id is never empty.
+func (c *Client) listStates(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		for last, hasExpired := prefix, true; hasExpired; {
+			start := last
+			hasExpired = false
+			for entry, err := range c.List(ctx, prefix) {
+				switch {
+				case errors.Is(err, ErrExpired) && last != start && len(last) < sortedKeyLength:
+					hasExpired = true
+				case err != nil || entry.Key > start:
+					if last = entry.Key; !yield(entry, err) {
+						return
+					}
+				}
+			}
+		}
+	}
 }

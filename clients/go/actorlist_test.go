@@ -28,6 +28,7 @@ func TestListYieldsMigratedActorsPageByPageAndNamesAStateThatDoesNotFit(t *testi
 	listed.Prefix = nameOf(t, 0) + "/"
 	for id, state := range map[string]string{
 		"c": `{"revenue":3}`, "a": `{"revenue":1}`, "b": `{"takings":2,"__hedgerow_version":2}`, "deleted": `{"revenue":4}`,
+		"": "the key of no actor",
 	} {
 		must(cluster.Put(ctx, listed.Prefix+id, state))
 	}
@@ -51,6 +52,13 @@ func TestListYieldsMigratedActorsPageByPageAndNamesAStateThatDoesNotFit(t *testi
 	}
 	expect(t, len(proxy.seen("List")), 1)
 	expect(t, fmt.Sprint(list()), "[{a {1}} {b {2}} {c {3}}] <nil>")
+
+	// A snapshot expires only after a minute, so the proxy sends that error.
+	expired := reportAsNode(hedgerow.ErrExpired)
+	proxy.set("List", inTurn(pagesOfTwo, expired))
+	expect(t, fmt.Sprint(list()), "[{a {1}} {b {2}} {c {3}}] <nil>")
+	proxy.set("List", inTurn(pagesOfTwo, expired, pagesOfTwo, expired))
+	expect(t, fmt.Sprint(list()), "[{a {1}}] hedgerow: reported (expired)")
 
 	for state, code := range map[string]hedgerow.Code{
 		`{"takings":"much","__hedgerow_version":2}`: hedgerow.ErrHandlerFailed,

@@ -17,6 +17,33 @@ test("concurrent steps of a key each see the commit before them, and each is one
   expect(story.versions()).toBe(5);
 });
 
+test.each([
+  [100, 12],
+  [60_000, 3],
+])(
+  "of 12 steps with messages of %d bytes, %d begin in one turn of the event loop",
+  (bytes, count) => {
+    const story = new StepStory({ nodes: 1 });
+    const sendToAll = (message: string) =>
+      story.value(
+        Promise.all(Array.from({ length: 12 }, (_, i) => story.start(message, {}, PREFIX + i))),
+      );
+    sendToAll("move"); // the states are cached, so no read spreads the steps
+    const steps = { inTurn: 0, max: 0 };
+    const { machine } = story.owner;
+    const schedule = machine.schedule.bind(machine);
+    using _turns = spyOn(machine, "schedule").mockImplementation((ms, run) =>
+      schedule(ms, () => {
+        steps.inTurn = 0;
+        run();
+      }),
+    );
+    story.handlers.beforeMessage = () => (steps.max = Math.max(steps.max, ++steps.inTurn));
+    expect(sendToAll(`move ${"x".repeat(bytes)}`)).toEqual(Array(12).fill("2"));
+    expect(steps.max).toBe(count);
+  },
+);
+
 test("state and alarm change in one transaction, and a deletion removes both", () => {
   const story = new StepStory();
   story.send("move alarm:60000");

@@ -5,10 +5,11 @@ from collections.abc import Iterator
 
 import pytest
 from nodes import Node, connect, connect_async, raises
-from recording_proxy import recording_proxy
+from recording_proxy import Forward, Request, Response, error_response, recording_proxy
 from shop import OldTill, Show, Till
 
 import hedgerow
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 
 
 @pytest.fixture
@@ -30,6 +31,7 @@ def test_a_list_has_the_ids_and_migrated_states_in_order_and_names_a_misfit(
     for id, state in ("tills/z", '{"revenue":2}'), ("a", '{"__hedgerow_version":2,"takings":1}'), ("c", "{}"):
         cluster.put(f"tills/{id}", state)
     cluster.put("tills/b", '{"revenue":0}')
+    cluster.put("tills/", "{}")
     cluster.delete("tills/c")
     expected = [("a", Till(takings=1)), ("b", Till()), ("tills/z", Till(takings=2))]
     assert [(each.id, each.state) for each in cluster.list_actors(Till)] == expected
@@ -47,10 +49,16 @@ def test_a_list_has_the_ids_and_migrated_states_in_order_and_names_a_misfit(
         cluster.list_actors(dict)
 
 
-def test_a_list_reads_a_page_only_when_the_loop_needs_it(own_node: Node, cluster: hedgerow.Cluster) -> None:
+@pytest.fixture
+def ids(cluster: hedgerow.Cluster) -> list[str]:
+    """The ids of stored shows that fill more than one page."""
     ids = [f"{number:02}" for number in range(20)]
     for id in ids:
         cluster.put(f"shows/{id}", "{}".ljust(60_000))  # a page has 1 MiB
+    return ids
+
+
+def test_a_list_reads_a_page_only_when_the_loop_needs_it(own_node: Node, ids: list[str]) -> None:
     with recording_proxy(own_node) as proxy, connect(proxy.url) as proxied:
         listed = proxied.list_actors(Show)
         assert proxy.requests == []
@@ -58,3 +66,33 @@ def test_a_list_reads_a_page_only_when_the_loop_needs_it(own_node: Node, cluster
         assert len({request.body for request in proxy.requests}) == 1
         assert [id for id, _ in listed] == ids[1:]
         assert len({request.body for request in proxy.requests}) > 1
+
+
+def test_after_an_expired_snapshot_a_list_continues_unless_it_cannot_advance(own_node: Node, ids: list[str]) -> None:
+    expirations = 0
+
+    def expire(request: Request, forward: Forward) -> Response:
+        nonlocal expirations
+        if expirations == 0 or not pb.ListRequest.from_binary(request.body).page_token:
+            return forward()
+        expirations -= 1
+        return error_response(pb.ErrorDetail(code="expired"))
+
+    def read_ids(url: str, is_async: bool) -> list[str]:
+        if is_async:
+            return asyncio.run(read_async(url))
+        with connect(url) as proxied:
+            return [id for id, _ in proxied.list_actors(Show)]
+
+    async def read_async(url: str) -> list[str]:
+        async with connect_async(url) as proxied:
+            return [id async for id, _ in proxied.list_actors(Show)]
+
+    with recording_proxy(own_node) as proxy:
+        proxy.on_call = expire
+        for is_async in False, True:
+            expirations = 1
+            assert (read_ids(proxy.url, is_async), expirations) == (ids, 0)
+            expirations = 1000
+            with raises("expired"):
+                read_ids(proxy.url, is_async)

@@ -627,13 +627,11 @@ class Cluster:
         return ActorHandle(self, partial(Watch, self._loop), actor_type, id, timeout)
 
     def list_actors(self, actor_type: type[Actor], *, timeout: Seconds | None = None) -> Iterator[ListedActor[Actor]]:
-        """Yields the id and state of each stored actor of a class, in the database's order of keys, as of one moment.
+        """Yields the id and state of each stored actor of a class once, in the order of the keys. It runs no step.
 
-        It reads a page at a time, and `timeout` applies to each page. A state that does not fit ends it with the error
-        of `ActorHandle.state`, which names the key.
-
-        A replaced state is kept for only a minute, so a longer loop over several pages may raise `expired`. For slow
-        work, collect the ids first.
+        It reads a page when the loop needs it, and `timeout` applies to each page. All pages are of one moment, but a
+        loop that takes over a minute may continue at a later one. A state that does not fit ends the loop with the
+        error of `ActorHandle.state`, which names the key.
 
         Example:
             for id, auction in cluster.list_actors(Auction):

@@ -65,7 +65,7 @@ function lookups({ nodes, uuidKeys = false, others, targets = [] }: Lookups): Ca
         });
       }),
     ),
-    targets: [...targets, ...ALGORITHMS.map((name) => atMost(name, 0.1, "bytes"))],
+    targets,
   };
 }
 

@@ -39,8 +39,8 @@ export interface MembersChange {
 }
 
 /**
- * Maps keys to members. Participants own keys; for reads, terminating members do too. Lookups allocate nothing. They
- * return members as of the last join, leave or state change, so call `members()` to see who is suspect now.
+ * Maps keys to members. Participants own keys; for reads, terminating members do too. Lookups return members as of
+ * the last join, leave or state change, so call `members()` to see who is suspect now.
  */
 export interface MemberSharder {
   /**

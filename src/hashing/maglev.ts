@@ -1,5 +1,5 @@
 import { ShardError } from "./errors.ts";
-import { digestHigh, digestLow, hashText } from "./key.ts";
+import { computeDigest, digestHigh, digestLow } from "./key.ts";
 import type { Seat } from "./node.ts";
 import type { Picked, Placement } from "./placement.ts";
 import { Modulus } from "./uint64.ts";
@@ -57,9 +57,9 @@ function filled(seats: readonly Seat[], modulus: Modulus): Uint16Array {
   const places = new Int32Array(seats.length);
   const skips = new Int32Array(seats.length);
   seats.forEach(({ key }, host) => {
-    hashText(key);
+    computeDigest(key);
     places[host] = modulus.remainder(digestHigh(), digestLow());
-    hashText(key, 1);
+    computeDigest(key, 1n);
     skips[host] = forSkips.remainder(digestHigh(), digestLow()) + 1;
   });
   const table = new Uint16Array(tableSize);

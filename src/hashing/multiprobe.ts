@@ -1,4 +1,4 @@
-import { digestHigh, digestLow, hashInput, input } from "./key.ts";
+import { computeDigest, digestHigh, digestLow } from "./key.ts";
 import { pointTokens, Ring } from "./ring.ts";
 import { STRIDE, type RingTokens } from "./tokens.ts";
 import { carryOf, isBelow, SIGN } from "./uint64.ts";
@@ -65,6 +65,10 @@ function borrowOf(a: number, b: number): number {
   return a >>> 0 < b >>> 0 ? 1 : 0;
 }
 
+const hex = new Uint8Array(16);
+/** Views of `hex` by their length, which saves a new view in each lookup. */
+const hexPrefixes = Array.from({ length: hex.length + 1 }, (_, digits) => hex.subarray(0, digits));
+
 /** XXH64 of the integer as lower-case hexadecimal digits without leading zeros. */
 function hashHex(high: number, low: number): void {
   const digits = high === 0 ? hexDigits(low) : 8 + hexDigits(high);
@@ -72,11 +76,11 @@ function hashHex(high: number, low: number): void {
   let lower = low;
   for (let at = digits - 1; at >= 0; at--) {
     const digit = lower & 0xf;
-    input[at] = digit < 10 ? 0x30 + digit : 0x57 + digit;
+    hex[at] = digit < 10 ? 0x30 + digit : 0x57 + digit;
     lower = (lower >>> 4) | (upper << 28);
     upper >>>= 4;
   }
-  hashInput(digits);
+  computeDigest(hexPrefixes[digits] as Uint8Array);
 }
 
 function hexDigits(half: number): number {

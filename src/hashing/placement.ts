@@ -25,7 +25,7 @@ export function ranksOf(seats: readonly Seat[]): Int32Array {
   return ranks;
 }
 
-/** Collects the slots of distinct nodes. It is reused, so a lookup allocates nothing. */
+/** Collects the slots of distinct nodes. It is reused, which saves an array in each lookup. */
 export class Picked {
   readonly slots: Int32Array;
   size = 0;

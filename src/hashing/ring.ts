@@ -1,4 +1,4 @@
-import { digestHigh, digestLow, hashText } from "./key.ts";
+import { computeDigest, digestHigh, digestLow } from "./key.ts";
 import type { Seat } from "./node.ts";
 import { type Picked, type Placement, ranksOf } from "./placement.ts";
 import { pointsOf, TokenList, RingTokens } from "./tokens.ts";
@@ -74,7 +74,7 @@ export function envoyRing(sizes: RingSizes): Ring {
     const added = new TokenList(counts.reduce((sum, count) => sum + count, 0));
     seats.forEach(({ key, slot }, index) => {
       for (let entry = 0; entry < (counts[index] as number); entry++) {
-        hashText(`${key}_${entry}`);
+        computeDigest(`${key}_${entry}`);
         added.add(digestHigh(), digestLow(), slot);
       }
     });

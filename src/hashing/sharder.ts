@@ -1,11 +1,11 @@
 import { checkWhole, notEnoughNodesError } from "./errors.ts";
-import { digestHigh, digestLow, hashText, type ShardKey } from "./key.ts";
+import { computeDigest, digestHigh, digestLow, type ShardKey } from "./key.ts";
 import { Roster, type ShardNode, type ShardView } from "./node.ts";
 import { isSame, Picked, type Placement } from "./placement.ts";
 
 /**
  * Computes which nodes own a key. The result depends only on the known nodes, not on their order or earlier changes.
- * Lookups allocate nothing. Created by `ring`, `rendezvous`, `multiprobe`, `ringHash` and `maglev`.
+ * Created by `ring`, `rendezvous`, `multiprobe`, `ringHash` and `maglev`.
  */
 export class Sharder<T extends ShardNode = ShardNode> {
   #roster: Roster<T>;
@@ -62,7 +62,7 @@ export class Sharder<T extends ShardNode = ShardNode> {
     const placement = view === "read" ? this.#read : this.#readWrite;
     let slot: number;
     if (typeof key === "string") {
-      hashText(key);
+      computeDigest(key);
       slot = placement.owner(digestHigh(), digestLow());
     } else {
       slot = placement.owner(key.high | 0, key.low | 0);
@@ -91,7 +91,7 @@ export class Sharder<T extends ShardNode = ShardNode> {
     const picked = this.#picked;
     picked.begin(count);
     if (typeof key === "string") {
-      hashText(key);
+      computeDigest(key);
       placement.pick(digestHigh(), digestLow(), picked);
     } else {
       placement.pick(key.high | 0, key.low | 0, picked);

@@ -2,7 +2,7 @@ import { ShardError } from "./errors.ts";
 import { MAX_NODES, type Seat } from "./node.ts";
 import type { Picked } from "./placement.ts";
 import { isBelow, SIGN } from "./uint64.ts";
-import { digestHigh, digestLow, hashInput, input } from "./key.ts";
+import { computeDigest, digestHigh, digestLow } from "./key.ts";
 
 /** Maximum tokens of one sharder, at 20 to 28 bytes each. */
 const MAX_TOKENS = 2 ** 24;
@@ -187,10 +187,7 @@ function isBefore(
   return (ranks[a[atA + 2] as number] as number) < (ranks[b[atB + 2] as number] as number);
 }
 
-/**
- * Maximum points per node. A node's name and one byte per point are hashed together, and must fit into the input
- * page.
- */
+/** Maximum points per node. Each point hashes one more byte, so the time grows with the square of their number. */
 export const MAX_POINTS_PER_NODE = 32_768;
 
 /**
@@ -203,14 +200,14 @@ export function pointsOf(name: string, from: number, count: number): Int32Array 
     throw new ShardError("too_large", problem);
   }
   const halves = new Int32Array(2 * count);
-  const bytes = input.write(name);
-  for (let added = 0; added < from + count; added++) {
-    if (added >= from) {
-      hashInput(bytes + added);
-      halves[2 * (added - from)] = digestHigh();
-      halves[2 * (added - from) + 1] = digestLow();
-    }
-    input[bytes + added] = added;
+  const nameBytes = Buffer.byteLength(name);
+  const input = new Uint8Array(nameBytes + from + count);
+  input.set(Buffer.from(name));
+  for (let added = 0; added < from + count; added++) input[nameBytes + added] = added;
+  for (let point = 0; point < count; point++) {
+    computeDigest(input.subarray(0, nameBytes + from + point));
+    halves[2 * point] = digestHigh();
+    halves[2 * point + 1] = digestLow();
   }
   return halves;
 }

@@ -1,5 +1,5 @@
 // XXH64 with seed 0 (https://github.com/Cyan4973/xxHash/blob/dev/doc/xxhash_spec.md) for clients. The faster key.ts
-// needs Bun and WebAssembly.
+// needs Bun.
 
 const PRIME_1 = 0x9e3779b185ebca87n;
 const PRIME_2 = 0xc2b2ae3d27d4eb4fn;

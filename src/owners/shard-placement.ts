@@ -1,5 +1,5 @@
 import { maglev, rendezvous } from "../hashing/algorithms.ts";
-import { digestHigh, digestLow, hashText } from "../hashing/key.ts";
+import { computeDigest, digestHigh, digestLow } from "../hashing/key.ts";
 import type { Sharder } from "../hashing/sharder.ts";
 import { Modulus } from "../hashing/uint64.ts";
 import type { Participant } from "./participants.ts";
@@ -14,7 +14,7 @@ export class KeyShards {
   }
 
   shardOf(key: string): number {
-    hashText(key);
+    computeDigest(key);
     return this.#modulus.remainder(digestHigh(), digestLow());
   }
 }

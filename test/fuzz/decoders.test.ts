@@ -42,6 +42,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/serve/named-alarms-flag.ts": "flags.test.ts",
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",
+  "hashing/key.ts": "splits its own digest",
   "hashing/xxh64.ts": "hashes any bytes",
   "hedge-peers/protocol.ts": "hedge-peers.test.ts",
   "http/access/access.ts": "client-access.test.ts",

@@ -18,14 +18,18 @@ async function bytesPerLookup(work: Pick<Work, "subject" | "owners">): Promise<n
   return Number(text);
 }
 
-test("the measurement detects one bigint per lookup", async () => {
-  expect(await bytesPerLookup({ subject: "hash" })).toBeGreaterThan(16);
+const bytesPerHash = await bytesPerLookup({ subject: "hash" });
+
+test("the measurement detects one bigint per lookup", () => {
+  expect(bytesPerHash).toBeGreaterThan(16);
 });
 
 test.each(ALL.map(({ name }) => name))(
-  "%s: two million lookups of one owner, and of three, allocate nothing",
+  "%s: two million lookups of one owner, and of three, allocate only the bigints of their hashes",
   async (subject) => {
-    expect(await bytesPerLookup({ subject })).toBeLessThan(0.1);
-    expect(await bytesPerLookup({ subject, owners: 3 })).toBeLessThan(0.1);
+    const hashes = subject === "multiprobe" ? 3 : 1;
+    const limit = (hashes + 0.25) * bytesPerHash;
+    expect(await bytesPerLookup({ subject })).toBeLessThan(limit);
+    expect(await bytesPerLookup({ subject, owners: 3 })).toBeLessThan(limit);
   },
 );

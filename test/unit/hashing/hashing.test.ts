@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { digestHigh, digestLow, hashText, shardKey } from "../../../src/hashing/key.ts";
+import { shardKey } from "../../../src/hashing/key.ts";
 import { compareUtf8 } from "../../../src/hashing/node.ts";
 import { entryCounts } from "../../../src/hashing/ring.ts";
 import { Modulus, multiplyHigh } from "../../../src/hashing/uint64.ts";
+import { xxh64 } from "../../../src/hashing/xxh64.ts";
 import { bigintOf, keyFrom } from "./kit.ts";
 
 const text = fc.oneof(
@@ -12,30 +13,13 @@ const text = fc.oneof(
   fc.array(fc.nat(0xffff), { maxLength: 50 }).map((units) => String.fromCharCode(...units)),
 );
 
-test("text hashes like the runtime's XXH64 of its UTF-8, including ill-formed text", () => {
-  fc.assert(
-    fc.property(text, (key) => {
-      expect(bigintOf(shardKey(key))).toBe(Bun.hash.xxHash64(key));
-    }),
-    { numRuns: 2_000 },
-  );
-});
-
-test("every length hashes like the runtime's function, as text and as bytes, beyond the size of the page", () => {
-  const lengths = [...Array(140).keys(), 21_842, 21_843, 65_528, 65_529, 200_000];
-  for (const length of lengths) {
-    const bytes = new Uint8Array(length).map((_, index) => (index * 31) & 0x7f);
-    const ascii = String.fromCharCode(...bytes.subarray(0, 60_000)).padEnd(length, "x");
-    expect(bigintOf(shardKey(bytes))).toBe(Bun.hash.xxHash64(bytes));
-    expect(bigintOf(shardKey(ascii))).toBe(Bun.hash.xxHash64(ascii));
-  }
-});
-
-test("a key hashes with a seed like the runtime's function", () => {
-  for (const key of ["", "10.0.0.1:8080", "x".repeat(100), "x".repeat(30_000)]) {
-    hashText(key, 1);
-    expect(bigintOf({ high: digestHigh(), low: digestLow() })).toBe(Bun.hash.xxHash64(key, 1n));
-  }
+test("a key hashes like the clients' XXH64 of its UTF-8, as bytes and as text, also if ill-formed", () => {
+  const check = (key: string) => {
+    const bytes = new TextEncoder().encode(key);
+    expect([shardKey(key), shardKey(bytes)].map(bigintOf)).toEqual([xxh64(bytes), xxh64(bytes)]);
+  };
+  fc.assert(fc.property(text, check), { numRuns: 2_000 });
+  check("é".repeat(100_000));
 });
 
 const uint64 = fc.bigInt(0n, 2n ** 64n - 1n);

@@ -48,6 +48,7 @@ test("a message with a longer list than any node sends is rejected", () => {
     RingAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     FindRunningAlarms: { keys: many("games/1") },
+    FindAttempts: { keys: many("games/1") },
     LocksReleased: { locks: many({ name: "name", token: 1n }) },
   };
   const repeated = core.routes.filter(({ method }) =>

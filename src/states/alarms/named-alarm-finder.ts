@@ -19,9 +19,11 @@ export interface NamedAlarmFinderOptions {
   readonly log: Pick<Log, "statePrefixes">;
   readonly warner: AlarmWarner;
   readonly signal: AbortSignal;
+  /** Whether this node's service declares named alarms for the prefix. Default: it does not. */
+  readonly declaresNames?: (prefix: string) => boolean;
 }
 
-/** Waits for the first named alarm of a prefix, and adds no query to an idle leader's. */
+/** Waits for the first named alarm of a prefix, and adds no query to an idle leader's unless a service declares names. */
 export class NamedAlarmFinder {
   /** Whether a read has found none, and none has been found since. */
   isNameless = false;
@@ -53,8 +55,12 @@ export class NamedAlarmFinder {
     return this.options.log.statePrefixes.nameless.doubt(this.options.prefix);
   }
 
-  /** See AlarmSweepOptions.yieldsTurn. */
+  /** See AlarmSweepOptions.yieldsTurn. Where a service declares names, a row is likely, so each turn has a read too. */
   takeTurn(): boolean {
+    if (this.options.declaresNames?.(this.options.prefix)) {
+      this.readAgain();
+      return false;
+    }
     return ++this.#turns % SWEEP_TURNS === SWEEP_TURNS / 2 && this.readAgain();
   }
 

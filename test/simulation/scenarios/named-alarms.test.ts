@@ -1,5 +1,6 @@
 // Named alarms on simulated nodes: their attempts, their order, their rows, and what an operator sees.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import type { DescMethod } from "@bufbuild/protobuf";
 import type { KeyStep, NamedAlarm } from "../../../src/api/key-states.ts";
 import { StepRelay } from "../../../src/attach/step-relay.ts";
 import { HedgerowError } from "../../../src/errors.ts";
@@ -16,8 +17,8 @@ import {
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { PlainProcess } from "../states/plain-process.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
-import type { ClusterOptions } from "../world/cluster.ts";
-import { KEY, PREFIX, StepStory } from "./step-story.ts";
+import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
+import { KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
@@ -108,6 +109,16 @@ class NamesStory extends StepStory {
 
   untilCount(name: string, count: number, withinMs: number): number {
     return this.until(`${count} of ${name}`, withinMs, () => this.service.count(name) >= count);
+  }
+
+  /** Makes a node respond to this method as a release that lacks it. */
+  dropMethod({ address, machine, core }: SimulatedNode, method: DescMethod): void {
+    const handle = () =>
+      Promise.reject(new HedgerowError("not_supported", `nothing is served at /${method.name}`));
+    const routes = core.routes.map((route) =>
+      route.method === method ? { ...route, handle } : route,
+    );
+    this.cluster.network.listen(address, machine, routes, core.streamRoutes);
   }
 
   /** Starts an attached process with these names. */
@@ -239,6 +250,29 @@ test("a retry skips a key while another name runs for long, and does not discard
   expect([story.service.count("renew"), story.retry()]).toEqual([1, 1]);
 });
 
+test("a retry ends the pause after an attempt whose owner has crashed", () => {
+  const story = new NamesStory(undefined, { nodes: 3 });
+  story.service.onAlarm = (_, step) => untilAborted(step);
+  story.put("{}");
+  story.put(JSON.stringify({ charge: { at: story.wallMs, attempts: 7, error: "declined" } }), ROW);
+  story.untilCount("charge", 1, 1_000);
+  story.cluster.crash(story.owner);
+  story.service.onAlarm = () => {};
+  story.pass(20_000);
+  expect(story.named).toMatchObject({ charge: { attempts: 8, unended: 1 } });
+  expect([story.service.count("charge"), story.retry()]).toEqual([1, 1]);
+  story.untilCount("charge", 2, 500);
+});
+
+test("a retry skips a begun attempt if its owner cannot say whether it runs", () => {
+  const story = new NamesStory();
+  story.put("{}");
+  const charge = { at: story.wallMs + HOUR_MS, attempts: 8, unended: 1, error: "declined" };
+  story.put(JSON.stringify({ charge }), ROW);
+  story.dropMethod(story.owner, AlarmService.method.findAttempts);
+  expect([story.retry(), story.named]).toEqual([0, { charge }]);
+});
+
 test("a list merges both kinds of alarms by key, and a page has all alarms of its last key", () => {
   const story = new NamesStory();
   const messages = {
@@ -344,12 +378,7 @@ test("an owner that lacks the call for names is the cause of their delay", () =>
   const story = new NamesStory(undefined, { nodes: 3 });
   const { owner } = story;
   if (owner.core.isLeader) story.value(owner.core.handover.stepDown({}));
-  const handle = () =>
-    Promise.reject(new HedgerowError("not_supported", "nothing is served at /RingNamedAlarms"));
-  const routes = owner.core.routes.map((route) =>
-    route.method === AlarmService.method.ringNamedAlarms ? { ...route, handle } : route,
-  );
-  story.cluster.network.listen(owner.address, owner.machine, routes, owner.core.streamRoutes);
+  story.dropMethod(owner, AlarmService.method.ringNamedAlarms);
   story.send("charge:0");
   story.pass(12_000);
   expect(story.counts?.lateCauses).toMatchObject([
@@ -412,7 +441,7 @@ test.each([
   ],
   [
     "another program",
-    300_000,
+    31_000,
     (story: NamesStory, value: string) =>
       story.cluster.database.insertLogRow(ROW, "id", value, "elsewhere:1"),
   ],
@@ -421,6 +450,15 @@ test.each([
   story.put("{}");
   write(story, JSON.stringify({ charge: { at: story.wallMs } }));
   story.untilCount("charge", 1, withinMs);
+});
+
+test("a leader whose service declares no names finds the first one of another program within 5 minutes", () => {
+  const story = new NamesStory({}, ONE_NODE);
+  story.put("{}");
+  const value = JSON.stringify({ charge: { at: story.wallMs + HOUR_MS } });
+  story.cluster.database.insertLogRow(ROW, "id", value, "elsewhere:1");
+  story.pass(300_000);
+  expect(story.counts).toMatchObject({ pending: 1 });
 });
 
 test("a new leader finds the stored names", () => {

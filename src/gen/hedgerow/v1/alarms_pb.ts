@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/alarms.proto.
  */
 export const file_hedgerow_v1_alarms: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9hbGFybXMucHJvdG8SC2hlZGdlcm93LnYxIk4KEVJpbmdBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiLQoLQWxhcm1Ob3RpY2USCwoDa2V5GAEgASgJEhEKCXRpbWVzdGFtcBgCIAEoASJAChJSaW5nQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJTChZSaW5nTmFtZWRBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiRQoXUmluZ05hbWVkQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJdCgxOb3RpY2VSZXN1bHQSKwoHb3V0Y29tZRgBIAEoDjIaLmhlZGdlcm93LnYxLk5vdGljZU91dGNvbWUSEQoJZHVlX2luX21zGAIgASgBEg0KBWVycm9yGAMgASgJIhQKEkNvdW50QWxhcm1zUmVxdWVzdCJHChNDb3VudEFsYXJtc1Jlc3BvbnNlEjAKBmNvdW50cxgBIAEoCzIgLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2UiKAoYRmluZFJ1bm5pbmdBbGFybXNSZXF1ZXN0EgwKBGtleXMYASADKAkiKQoZRmluZFJ1bm5pbmdBbGFybXNSZXNwb25zZRIMCgRrZXlzGAEgAygJKqgCCg1Ob3RpY2VPdXRjb21lEh4KGk5PVElDRV9PVVRDT01FX1VOU1BFQ0lGSUVEEAASGAoUTk9USUNFX09VVENPTUVfRU5ERUQQARIeChpOT1RJQ0VfT1VUQ09NRV9JTl9QUk9HUkVTUxACEhoKFk5PVElDRV9PVVRDT01FX05PVF9EVUUQAxIdChlOT1RJQ0VfT1VUQ09NRV9OT19IQU5ETEVSEAQSFwoTTk9USUNFX09VVENPTUVfQlVTWRAFEhgKFE5PVElDRV9PVVRDT01FX01PVkVEEAYSGAoUTk9USUNFX09VVENPTUVfRVJST1IQBxIYChROT1RJQ0VfT1VUQ09NRV9TVFVDSxAIEhsKF05PVElDRV9PVVRDT01FX0RFRkVSUkVEEAky8QIKDEFsYXJtU2VydmljZRJNCgpSaW5nQWxhcm1zEh4uaGVkZ2Vyb3cudjEuUmluZ0FsYXJtc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SaW5nQWxhcm1zUmVzcG9uc2USXAoPUmluZ05hbWVkQWxhcm1zEiMuaGVkZ2Vyb3cudjEuUmluZ05hbWVkQWxhcm1zUmVxdWVzdBokLmhlZGdlcm93LnYxLlJpbmdOYW1lZEFsYXJtc1Jlc3BvbnNlElAKC0NvdW50QWxhcm1zEh8uaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXNwb25zZRJiChFGaW5kUnVubmluZ0FsYXJtcxIlLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVxdWVzdBomLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9hbGFybXMucHJvdG8SC2hlZGdlcm93LnYxIk4KEVJpbmdBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiLQoLQWxhcm1Ob3RpY2USCwoDa2V5GAEgASgJEhEKCXRpbWVzdGFtcBgCIAEoASJAChJSaW5nQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJTChZSaW5nTmFtZWRBbGFybXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIpCgdub3RpY2VzGAIgAygLMhguaGVkZ2Vyb3cudjEuQWxhcm1Ob3RpY2UiRQoXUmluZ05hbWVkQWxhcm1zUmVzcG9uc2USKgoHcmVzdWx0cxgBIAMoCzIZLmhlZGdlcm93LnYxLk5vdGljZVJlc3VsdCJdCgxOb3RpY2VSZXN1bHQSKwoHb3V0Y29tZRgBIAEoDjIaLmhlZGdlcm93LnYxLk5vdGljZU91dGNvbWUSEQoJZHVlX2luX21zGAIgASgBEg0KBWVycm9yGAMgASgJIhQKEkNvdW50QWxhcm1zUmVxdWVzdCJHChNDb3VudEFsYXJtc1Jlc3BvbnNlEjAKBmNvdW50cxgBIAEoCzIgLmhlZGdlcm93LnYxLkFsYXJtQ291bnRzUmVzcG9uc2UiKAoYRmluZFJ1bm5pbmdBbGFybXNSZXF1ZXN0EgwKBGtleXMYASADKAkiKQoZRmluZFJ1bm5pbmdBbGFybXNSZXNwb25zZRIMCgRrZXlzGAEgAygJIiMKE0ZpbmRBdHRlbXB0c1JlcXVlc3QSDAoEa2V5cxgBIAMoCSIkChRGaW5kQXR0ZW1wdHNSZXNwb25zZRIMCgRrZXlzGAEgAygJKqgCCg1Ob3RpY2VPdXRjb21lEh4KGk5PVElDRV9PVVRDT01FX1VOU1BFQ0lGSUVEEAASGAoUTk9USUNFX09VVENPTUVfRU5ERUQQARIeChpOT1RJQ0VfT1VUQ09NRV9JTl9QUk9HUkVTUxACEhoKFk5PVElDRV9PVVRDT01FX05PVF9EVUUQAxIdChlOT1RJQ0VfT1VUQ09NRV9OT19IQU5ETEVSEAQSFwoTTk9USUNFX09VVENPTUVfQlVTWRAFEhgKFE5PVElDRV9PVVRDT01FX01PVkVEEAYSGAoUTk9USUNFX09VVENPTUVfRVJST1IQBxIYChROT1RJQ0VfT1VUQ09NRV9TVFVDSxAIEhsKF05PVElDRV9PVVRDT01FX0RFRkVSUkVEEAkyxgMKDEFsYXJtU2VydmljZRJNCgpSaW5nQWxhcm1zEh4uaGVkZ2Vyb3cudjEuUmluZ0FsYXJtc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SaW5nQWxhcm1zUmVzcG9uc2USXAoPUmluZ05hbWVkQWxhcm1zEiMuaGVkZ2Vyb3cudjEuUmluZ05hbWVkQWxhcm1zUmVxdWVzdBokLmhlZGdlcm93LnYxLlJpbmdOYW1lZEFsYXJtc1Jlc3BvbnNlElAKC0NvdW50QWxhcm1zEh8uaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQ291bnRBbGFybXNSZXNwb25zZRJiChFGaW5kUnVubmluZ0FsYXJtcxIlLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVxdWVzdBomLmhlZGdlcm93LnYxLkZpbmRSdW5uaW5nQWxhcm1zUmVzcG9uc2USUwoMRmluZEF0dGVtcHRzEiAuaGVkZ2Vyb3cudjEuRmluZEF0dGVtcHRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkZpbmRBdHRlbXB0c1Jlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.RingAlarmsRequest
@@ -226,6 +226,40 @@ export const FindRunningAlarmsResponseSchema: GenMessage<FindRunningAlarmsRespon
   messageDesc(file_hedgerow_v1_alarms, 9);
 
 /**
+ * @generated from message hedgerow.v1.FindAttemptsRequest
+ */
+export type FindAttemptsRequest = Message<"hedgerow.v1.FindAttemptsRequest"> & {
+  /**
+   * @generated from field: repeated string keys = 1;
+   */
+  keys: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.FindAttemptsRequest.
+ * Use `create(FindAttemptsRequestSchema)` to create a new message.
+ */
+export const FindAttemptsRequestSchema: GenMessage<FindAttemptsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_alarms, 10);
+
+/**
+ * @generated from message hedgerow.v1.FindAttemptsResponse
+ */
+export type FindAttemptsResponse = Message<"hedgerow.v1.FindAttemptsResponse"> & {
+  /**
+   * @generated from field: repeated string keys = 1;
+   */
+  keys: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.FindAttemptsResponse.
+ * Use `create(FindAttemptsResponseSchema)` to create a new message.
+ */
+export const FindAttemptsResponseSchema: GenMessage<FindAttemptsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_alarms, 11);
+
+/**
  * @generated from enum hedgerow.v1.NoticeOutcome
  */
 export enum NoticeOutcome {
@@ -344,6 +378,17 @@ export const AlarmService: GenService<{
     methodKind: "unary";
     input: typeof FindRunningAlarmsRequestSchema;
     output: typeof FindRunningAlarmsResponseSchema;
+  },
+  /**
+   * Returns those of the keys for which the called node runs an attempt. Unlike the leader, an owner knows of an attempt
+   * from its start. Since 0.8.0.
+   *
+   * @generated from rpc hedgerow.v1.AlarmService.FindAttempts
+   */
+  findAttempts: {
+    methodKind: "unary";
+    input: typeof FindAttemptsRequestSchema;
+    output: typeof FindAttemptsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_alarms, 0);

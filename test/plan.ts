@@ -141,6 +141,7 @@ const STATE_TRIAL = inFolder(
 );
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
+const DELETED_ACTORS = "test/process/long/deleted-actors.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const EXTENDED_ONLY: readonly string[] = [
@@ -165,6 +166,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAILOVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
+  DELETED_ACTORS,
   BULK_TRIALS,
   SPILL_STOPS,
   SLOW_SIBLINGS,
@@ -273,9 +275,9 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   states: {
-    files: [...STATE_TRIAL, "test/process/blocking-handlers.test.ts"],
+    files: [...STATE_TRIAL, "test/process/blocking-handlers.test.ts", DELETED_ACTORS],
     lanes: 2,
-    needs: CLIENT_NEEDS,
+    needs: [...CLIENT_NEEDS, "faketime"],
     isLong: true,
   },
   bulk: {

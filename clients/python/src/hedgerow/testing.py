@@ -60,10 +60,10 @@ class Node:
         self._post("test/revoke-key", key)
 
     def ring_alarm(self, key: str) -> None:
-        """Runs one attempt of a key's alarm now, whatever its time, and returns after the step's commit.
+        """Runs one attempt of a key's earliest alarm now, whatever its time, and returns after the step's commit.
 
         Raises `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no
-        attached service has `on_alarm` for the key. With asyncio, call it by `asyncio.to_thread`.
+        attached service has the alarm's handler. With asyncio, call it by `asyncio.to_thread`.
 
         Example:
             node.ring_alarm("games/7")

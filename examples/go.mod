@@ -4,7 +4,10 @@ go 1.24.0
 
 replace hedgerow => ../clients/go
 
-require hedgerow v0.0.0-00010101000000-000000000000
+require (
+	github.com/lib/pq v1.10.9
+	hedgerow v0.0.0-00010101000000-000000000000
+)
 
 require (
 	connectrpc.com/connect v1.19.1 // indirect

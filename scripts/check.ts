@@ -59,9 +59,10 @@ async function checkPython(): Promise<Outcome> {
     await run([...PYTHON_TOOL, "ruff", "check", ...paths]),
     await run([...PYTHON_TOOL, "mypy", "src", "tests"]),
   ];
-  // test/repo/docs/frameworks/checkers.test.ts checks the programs for frameworks, with their packages.
+  // The tests in test/repo/docs/frameworks check the programs for frameworks, with their packages.
   const sources = programs.filter(
-    (path) => !/^(test|examples\/frameworks)\//.test(relative(root, path)),
+    (path) =>
+      !/^(test\/|examples\/(frameworks\/|subscriptions\/main\.py))/.test(relative(root, path)),
   );
   // By folder, since programs of different folders have the same names.
   for (const files of Map.groupBy(sources, (path) => dirname(path)).values())

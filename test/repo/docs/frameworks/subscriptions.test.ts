@@ -1,0 +1,255 @@
+// examples/subscriptions in each language, with a real node and PostgreSQL, and the traps of the guide's recipes.
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { cp, mkdir, symlink } from "node:fs/promises";
+import { join } from "node:path";
+import { actor, attach, connect, method } from "../../../../src/client/index.ts";
+import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
+import { serve, startProcess } from "../../../kit/cli/serve-kit.ts";
+import { freePort } from "../../../kit/ports.ts";
+import { PostgresServer } from "../../../kit/postgres/server.ts";
+import { until } from "../../../kit/wait.ts";
+import { ROOT } from "../manual.ts";
+import { installedPython } from "../test-program.ts";
+import { installPackages } from "./install-packages.ts";
+
+setDefaultTimeout(420_000); // a test may install packages, or build Go's client
+
+const EXAMPLE = join(ROOT, "examples/subscriptions");
+const PREFIX = "subscriptions/";
+const WAIT_MS = 60_000;
+const DAY_MS = 86_400_000;
+const LANGUAGES = ["Python", "Go", "TypeScript"] as const;
+
+type Language = (typeof LANGUAGES)[number];
+type StoredAlarms = Record<string, { at: number; attempts?: number }>;
+
+/** Prepares the copy of the example in `folder`, and returns the command that serves it. */
+async function commandOf(language: Language, folder: string, port: number): Promise<string[]> {
+  switch (language) {
+    case "Python": {
+      const packages = `PYTHONPATH=${join(await installPackages("python"), "packages")}`;
+      const uvicorn = ["-m", "uvicorn", "main:app", "--port", `${port}`];
+      return ["env", packages, await installedPython(), ...uvicorn];
+    }
+    case "Go": {
+      const binary = join(folder, "service");
+      await Bun.$`go build -buildvcs=false -o ${binary} ./go`.cwd(EXAMPLE);
+      return [binary];
+    }
+    case "TypeScript":
+      await mkdir(join(folder, "node_modules"));
+      await symlink(join(ROOT, "clients/node"), join(folder, "node_modules/hedgerow-client"));
+      return [process.execPath, "subscription.ts"];
+  }
+}
+
+/** A payment service that records the idempotency key of each request. */
+function startBank() {
+  const bank = { declines: false, keys: [] as string[] };
+  const server = Bun.serve({
+    port: 0,
+    hostname: "127.0.0.1",
+    fetch(request) {
+      bank.keys.push(`${request.headers.get("idempotency-key")}`);
+      return new Response("", { status: bank.declines ? 402 : 200 });
+    },
+  });
+  atEnd(() => server.stop(true));
+  return { bank, chargesUrl: server.url.href };
+}
+
+/** Starts the example with all that it needs. `editPython` changes the actor's source. */
+async function startService(language: Language, editPython = (source: string) => source) {
+  const folder = await temporaryFolder();
+  await cp(EXAMPLE, folder, { recursive: true });
+  const actorFile = Bun.file(join(folder, "subscription.py"));
+  await actorFile.write(editPython(await actorFile.text()));
+  const port = freePort();
+  const command = await commandOf(language, folder, port);
+
+  const database = await PostgresServer.start();
+  atEnd(() => database[Symbol.asyncDispose]());
+  await database.sql(await Bun.file(join(folder, "schema.sql")).text());
+  const { bank, chargesUrl } = startBank();
+  const { url } = await serve(folder, ["--state-prefix", PREFIX]);
+  const env = {
+    HEDGEROW_SERVER: url,
+    CHARGES_URL: chargesUrl,
+    DATABASE_URL: `${database.url}?sslmode=disable`,
+  };
+  const program = startProcess([], folder, env, command);
+  const cluster = connect(url, { timeoutMs: WAIT_MS });
+  atEnd(() => cluster.close());
+
+  const read = async (key: string) => JSON.parse((await cluster.getEntry(key))?.value ?? "{}");
+  const alarmsOf = (id: string): Promise<StoredAlarms> => read(`__timers/${PREFIX}${id}`);
+  const waitFor = (what: string, condition: () => unknown) =>
+    until(what, condition, WAIT_MS).catch((cause) => {
+      throw new Error(`${cause}, after this output:\n${program.stderr}`, { cause });
+    });
+  return {
+    bank,
+    cluster,
+    database,
+    port,
+    alarmsOf,
+    waitFor,
+    stateOf: (id: string) => read(PREFIX + id),
+    start: (id: string, referrer = "") =>
+      cluster.sendToOwner(PREFIX + id, JSON.stringify({ method: "start", args: [referrer] })),
+    /** The days until each pending alarm. */
+    async daysOf(id: string): Promise<Record<string, number>> {
+      const alarms = Object.entries(await alarmsOf(id));
+      const daysUntil = (at: number) => Math.round((at - Date.now()) / DAY_MS);
+      return Object.fromEntries(alarms.map(([name, { at }]) => [name, daysUntil(at)]));
+    },
+    /** Makes an alarm due, in place of a wait or a lost commit, and waits until its step is stored. */
+    async fire(id: string, name: string): Promise<void> {
+      await cluster.update(`__timers/${PREFIX}${id}`, (alarms = "{}") =>
+        JSON.stringify({ ...JSON.parse(alarms), [name]: { at: 0 } }),
+      );
+      await waitFor(`${name} has fired`, async () => {
+        const alarm = (await alarmsOf(id))[name];
+        return alarm === undefined || alarm.at > Date.now() + DAY_MS;
+      });
+    },
+    /** Waits until the service's table has this status, and the actor has no more work on its row or referrer. */
+    untilRowHas: (id: string, status: string) =>
+      waitFor(`the row of ${id} is ${status}`, async () => {
+        const query = "SELECT status FROM subscriptions WHERE key = $1";
+        const [row] = await database.sql(query, [PREFIX + id]);
+        const { save_row, reward } = await alarmsOf(id);
+        return row?.status === status && !save_row && !reward;
+      }),
+  };
+}
+
+type Service = Awaited<ReturnType<typeof startService>>;
+
+/** Lets bob, whom ann has referred, pay his first month. */
+async function payAfterReferral(service: Service): Promise<void> {
+  await service.start("ann");
+  await service.start("bob", "ann");
+  await service.fire("bob", "renew");
+  await service.untilRowHas("bob", "active");
+  expect(await service.stateOf("ann")).toMatchObject({ free_months: 1 });
+}
+
+describe.each([...LANGUAGES])("%s", (language) => {
+  test("a declined charge is retried with one key, while another alarm suspends the subscription", async () => {
+    const service = await startService(language);
+    const { bank, daysOf, fire, untilRowHas } = service;
+    await service.start("ann");
+    await untilRowHas("ann", "trial");
+    expect(await daysOf("ann")).toEqual({ renew: 14 });
+
+    bank.declines = true;
+    await fire("ann", "renew");
+    await service.waitFor("a retry", () => bank.keys.length > 1);
+    expect(await daysOf("ann")).toMatchObject({ suspend: 7 });
+    await fire("ann", "suspend");
+    await untilRowHas("ann", "suspended");
+
+    bank.declines = false;
+    await untilRowHas("ann", "active");
+    expect(new Set(bank.keys.splice(0))).toEqual(new Set(["subscriptions/ann/0"]));
+    expect(await daysOf("ann")).toEqual({ renew: 30 });
+
+    await fire("ann", "renew");
+    await service.waitFor("a payment", async () => (await daysOf("ann")).renew === 30);
+    expect(new Set(bank.keys)).toEqual(new Set(["subscriptions/ann/1"]));
+    expect(await daysOf("ann")).not.toHaveProperty("suspend");
+  });
+
+  test("the row catches up after its table was missing, and a late write keeps a newer row", async () => {
+    const { database, alarmsOf, fire, start, untilRowHas, waitFor } = await startService(language);
+    await database.sql("ALTER TABLE subscriptions RENAME TO missing");
+    await start("ann");
+    await waitFor("a retry", async () => ((await alarmsOf("ann")).save_row?.attempts ?? 0) > 1);
+    await database.sql("ALTER TABLE missing RENAME TO subscriptions");
+    await untilRowHas("ann", "trial");
+
+    await database.sql("UPDATE subscriptions SET status = 'newer', revision = revision + 1");
+    await fire("ann", "save_row");
+    expect([...(await database.sql("SELECT status FROM subscriptions"))]).toEqual([
+      { status: "newer" },
+    ]);
+  });
+
+  test("a reward that fires again gives one free month, which saves one charge", async () => {
+    const service = await startService(language);
+    await payAfterReferral(service);
+    await service.fire("bob", "reward");
+    expect(await service.stateOf("ann")).toMatchObject({ free_months: 1 });
+
+    await service.fire("ann", "renew");
+    expect(await service.stateOf("ann")).toMatchObject({ free_months: 0, paid_months: 0 });
+    expect(await service.daysOf("ann")).toEqual({ renew: 30 });
+  });
+});
+
+test("in FastAPI, a repeated webhook succeeds again, and the route lists the actors", async () => {
+  const { port, waitFor } = await startService("Python");
+  const list = () => fetch(`http://127.0.0.1:${port}/subscriptions`);
+  await waitFor("the service listens", () => list().catch(() => null));
+  const statuses: number[] = [];
+  for (const event of [
+    { id: "1", customer: "ann" },
+    { id: "1", customer: "ann" },
+    { id: "2", customer: "ann" },
+    { id: "3", customer: "bob", referrer: "ann" },
+    { id: "4", customer: "cy", referrer: "cy" },
+  ]) {
+    const response = await fetch(`http://127.0.0.1:${port}/webhooks/checkout`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(event),
+    });
+    statuses.push(response.status);
+  }
+  expect(statuses).toEqual([200, 200, 409, 200, 422]);
+  expect(await (await list()).json()).toEqual({ ann: "trial", bob: "trial" });
+});
+
+test("a reward that fires again after its id has expired gives a second month", async () => {
+  const service = await startService("Python", (source) => source.replace("ttl=MONTH", "ttl=1"));
+  await payAfterReferral(service);
+  const records = async () => (await service.cluster.list({ prefix: "__calls/" })).entries;
+  await service.waitFor("the id has expired", async () => (await records()).length === 0);
+  await service.fire("bob", "reward");
+  expect(await service.stateOf("ann")).toMatchObject({ free_months: 2 });
+});
+
+test("two actors whose alarms call each other block until a call times out", async () => {
+  const bothRun = Promise.withResolvers<void>();
+  const firstCall = Promise.withResolvers<unknown>();
+  let running = 0;
+  const Friend = actor({
+    prefix: "friends/",
+    initial: { friend: "" },
+    methods: {
+      befriend: method([String], (state, step, friend) => {
+        state.friend = friend;
+        step.setAlarm(0, "greet");
+      }),
+      hello: method([], () => "hello"),
+    },
+    alarms: {
+      greet: {
+        timeoutMs: 2 * WAIT_MS,
+        async run({ friend }, step): Promise<void> {
+          if (++running === 2) bothRun.resolve();
+          await bothRun.promise;
+          const call = step.node.actor(Friend, friend).with({ timeoutMs: 2_000 }).hello();
+          firstCall.resolve(await call.catch((error: unknown) => error));
+        },
+      },
+    },
+  });
+  const { url } = await serve(await temporaryFolder(), ["--state-prefix", Friend.prefix]);
+  const node = await attach(url, { actors: [Friend], timeoutMs: WAIT_MS });
+  atEnd(() => node.close());
+  await node.actor(Friend, "ann").befriend("bob");
+  await node.actor(Friend, "bob").befriend("ann");
+  expect(await firstCall.promise).toMatchObject({ code: "timeout" });
+});

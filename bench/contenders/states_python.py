@@ -6,6 +6,7 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
@@ -26,7 +27,9 @@ def random_notes(count: int) -> list[str]:
     return [base64.b64encode(os.urandom(NOTE_CHARACTERS)).decode()[:NOTE_CHARACTERS] for _ in range(count)]
 
 
-def serve_steps(url: str) -> None:
+def serve_steps(url: str, *, has_names: bool = False) -> None:
+    """Without names it also runs with the client of 0.7.0."""
+
     def play(game: Game, data: bytes, step: hedgerow.Step[threading.Event]) -> str:
         verb, _, number = data.decode().partition(" ")
         if verb == "where":
@@ -37,13 +40,19 @@ def serve_steps(url: str) -> None:
             game.turns += 1
         if verb == "alarm":
             step.set_alarm(float(number) / 1e3 - time.time())
+        if verb == "named":
+            step.set_alarm(float(number) / 1e3 - time.time(), named[0])
         return str(game.turns)
 
     def ring(game: Game, step: hedgerow.Step[threading.Event]) -> None:
         os.write(1, f"{step.key} {time.time() * 1e3}\n".encode())  # one write, so the threads' lines stay whole
         game.turns += 1
 
-    games = hedgerow.KeyState(Game, on_message=play, on_alarm=ring)
+    if has_names:
+        named = [hedgerow.alarm(ring)]
+        games = hedgerow.KeyState(Game, on_message=play, alarms=named)
+    else:
+        games = hedgerow.KeyState(Game, on_message=play, on_alarm=ring)
     with hedgerow.attach(url, key_states={"games/": games}) as node:
         node.wait_closed()
 
@@ -123,5 +132,11 @@ def serve_recipe(url: str) -> None:
 
 if __name__ == "__main__":
     _, handlers, node_url = sys.argv[1:]
-    services = {"steps": serve_steps, "recipe": serve_recipe, "methods": serve_methods, "decoding": serve_decoding}
+    services: dict[str, Callable[[str], None]] = {
+        "steps": serve_steps,
+        "names": lambda url: serve_steps(url, has_names=True),
+        "recipe": serve_recipe,
+        "methods": serve_methods,
+        "decoding": serve_decoding,
+    }
     services[handlers](node_url)

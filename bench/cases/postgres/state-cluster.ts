@@ -5,6 +5,7 @@
 // - `move` counts a turn, and `read` does not. Both reply with the number of turns.
 // - `fill COUNT` is a move that also stores that many notes of 60 B.
 // - `alarm TIME` is a move that also sets the alarm, in milliseconds since the epoch. The recipe has no alarms.
+// - `named TIME` does the same with a named alarm. Only the service `names` declares one.
 // - `where` replies with the URL of the service's node.
 //
 // The services `methods` and `decoding` get `where`, `fill COUNT` and `move PLAYER TURNS` as the JSON of an actor's calls.
@@ -33,13 +34,15 @@ export function scaled(count: number): number {
 
 export interface StateClusterOptions {
   readonly binary: string;
+  /** The source tree of the Python client. Default: today's. */
+  readonly root?: string;
   /** URL of the database. */
   readonly store: string;
   /**
    * `recipe`: a plain handler keeps and stores the games, and the nodes have no state prefix. `methods`: a typed actor.
-   * `decoding`: steps that decode that actor's calls by hand.
+   * `decoding`: steps that decode that actor's calls by hand. `names`: steps that declare a named alarm.
    */
-  readonly handlers: "steps" | "recipe" | "methods" | "decoding";
+  readonly handlers: "steps" | "names" | "recipe" | "methods" | "decoding";
   /** Default: that of the nodes. */
   readonly lease?: string;
 }
@@ -61,8 +64,8 @@ export class StateCluster implements AsyncDisposable {
 
   /** Resolves when each service owns keys. */
   static async start(options: StateClusterOptions): Promise<StateCluster> {
-    const { binary, store, handlers, lease = "" } = options;
-    const program = await buildService(repository);
+    const { binary, root = repository, store, handlers, lease = "" } = options;
+    const program = await buildService(root);
     const flags = ["--store", store, "--attach", "--shards", `${SHARDS}`];
     if (handlers !== "recipe") flags.push("--state-prefix", GAMES);
     await using stack = new AsyncDisposableStack();
@@ -88,11 +91,14 @@ export class StateCluster implements AsyncDisposable {
     return this.#clients.get(living[this.#sent++ % living.length] as Node) as HedgerowClient;
   }
 
-  /** Sends through the living nodes in turn, and returns the reply. */
-  async send(key: string, message: string): Promise<string> {
+  /** Sends through the living nodes in turn, and returns the reply. `id` makes it a call with an id. */
+  async send(key: string, message: string, id?: string): Promise<string> {
     const isJson = this.format === "json";
     const request = { key, data: Buffer.from(isJson ? callOf(message) : message) };
-    const { data } = await this.nextClient().sendToOwner(request, { timeoutMs: PATIENCE_MS });
+    const call = { timeoutMs: PATIENCE_MS };
+    const { data } = await (id === undefined
+      ? this.nextClient().sendToOwner(request, call)
+      : this.nextClient().sendToOwnerOnce({ ...request, id }, call));
     const reply = Buffer.from(data).toString();
     return isJson ? String(JSON.parse(reply)) : reply;
   }

@@ -6,12 +6,15 @@
 // - The recipe has no alarms, and reads from memory. A step checks that its state is the newest, and carries it to the service
 //   and back.
 // - Trimming begins a minute after the writes. `--case "500 keys" --rounds 1 --seconds 120` includes its cost.
+// - "neither feature" also runs the nodes and the Python client of 0.7.0. The ids of "a call with an id" are all new, and none
+//   expires during a run, so its figure lacks the cost of the expiry.
 // - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
 import type { PostgresServer } from "../../../test/kit/postgres/server.ts";
-import { buildBinary } from "../client/client-drivers.ts";
+import { RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
+import { buildBinary, buildRelease } from "../client/client-drivers.ts";
 import type { Benchmark, Case, Contender, Sample } from "../../harness/harness.ts";
 import { Histogram } from "../../harness/histogram.ts";
 import { closedLoop } from "../../harness/load.ts";
@@ -60,15 +63,17 @@ function onCluster(
   name: string,
   handlers: StateClusterOptions["handlers"],
   prepare: (bed: Bed) => Measure | Promise<Measure>,
+  release?: Release,
 ): Contender {
   return {
     name,
-    role: handlers === "steps" || handlers === "methods" ? "ours" : "peer",
+    role: release || handlers === "recipe" || handlers === "decoding" ? "peer" : "ours",
     async start() {
       await using stack = new AsyncDisposableStack();
       const server = stack.use(await startPostgres());
-      const binary = await buildBinary(repository);
-      const options = { binary, store: server.url, handlers, lease: LEASE };
+      const root = release ? await buildRelease(release) : repository;
+      const binary = release ? join(root, "dist/hedgerow") : await buildBinary(repository);
+      const options = { binary, root, store: server.url, handlers, lease: LEASE };
       const games = stack.use(await StateCluster.start(options));
       const measure = await prepare({ server, games });
       const running = stack.move();
@@ -100,7 +105,9 @@ interface StepLoad {
   readonly title: string;
   readonly keys: number;
   readonly senders: number;
-  readonly verb: "move" | "move o 1" | "alarm" | "read";
+  readonly verb: "move" | "move o 1" | "alarm" | "named" | "read";
+  /** Whether each call has a new id. */
+  readonly hasIds?: boolean;
   /** Notes of 60 B in each state. */
   readonly notes?: number;
   /** Maximum ratio of a step's processor time to the recipe's. */
@@ -109,7 +116,7 @@ interface StepLoad {
 
 async function prepareSteps(bed: Bed, load: StepLoad): Promise<Measure> {
   const { games } = bed;
-  const { senders, verb, notes = 0 } = load;
+  const { senders, verb, hasIds, notes = 0 } = load;
   // A leader commits without a call to another node, so a single key must have the same kind of owner in each cluster.
   const [, follower] = await games.cluster.leaderAndFollowers();
   const keys =
@@ -122,7 +129,8 @@ async function prepareSteps(bed: Bed, load: StepLoad): Promise<Measure> {
   const send = (): Promise<string> => {
     const key = keys[sent++ % keys.length] as string;
     if (verb !== "read") turns.set(key, (turns.get(key) as number) + 1);
-    return games.send(key, verb === "alarm" ? `alarm ${Date.now() + HOUR_MS}` : verb);
+    const message = verb === "alarm" || verb === "named" ? `${verb} ${Date.now() + HOUR_MS}` : verb;
+    return games.send(key, message, hasIds ? `event-${sent}` : undefined);
   };
   return async (seconds) => {
     const before = await processorTimes(bed);
@@ -177,6 +185,36 @@ function methodCase(): Case {
     ],
     targets: ["cpuUs", "servicesUs"].map((key) => atMostTimes(METHOD, 1.15, BY_HAND, key)),
   };
+}
+
+/** The costs of named alarms and of ids, and of their existence for a step that uses neither. */
+function featureCases(): Case[] {
+  const load: StepLoad = { title: "", keys: 500, senders: 64, verb: "move" };
+  const contender = (name: string, handlers: "steps" | "names", own: Partial<StepLoad> = {}) =>
+    onCluster(name, handlers, (bed) => prepareSteps(bed, { ...load, ...own }));
+  const caseOf = (title: string, baseline: Contender, ...others: Contender[]): Case => ({
+    ...stepCase({ ...load, title }),
+    baseline: baseline.name,
+    contenders: [...others, baseline],
+  });
+  const release = RELEASE_32E72245;
+  const released = onCluster(release.name, "steps", (bed) => prepareSteps(bed, load), release);
+  return [
+    {
+      ...caseOf("neither feature", released, contender(STEP, "steps")),
+      targets: [atMostTimes(STEP, 1.05, release.name, "cpuUs")],
+    },
+    caseOf(
+      "a named alarm",
+      contender("without a name", "steps", { verb: "alarm" }),
+      contender("with a name", "names", { verb: "named" }),
+    ),
+    caseOf(
+      "a call with an id",
+      contender("without an id", "steps"),
+      contender("with an id", "steps", { hasIds: true }),
+    ),
+  ];
 }
 
 /** Steps set alarms at a steady pace. The node counts a delay from the step's result, so the figures include that transfer. */
@@ -247,6 +285,7 @@ export const benchmark: Benchmark = {
   cases: [
     ...STEP_LOADS.map(stepCase),
     methodCase(),
+    ...featureCases(),
     {
       title: "an alarm's delay",
       metrics: [

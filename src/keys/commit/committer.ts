@@ -36,7 +36,7 @@ import type { LogClock } from "./log-clock.ts";
 const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** A write up to this size may overtake larger ones of other keys. */
 const SMALL_WRITE_BYTES = 16 * 1024;
-/** Limit of bytes for the batches that follow an overtaking, and their number. The next small write waits for one of them. */
+/** After small writes have overtaken large ones, the next `count` batches have at most `bytes`. So further small writes wait less. */
 const SHORT_BATCHES = { bytes: 1024 * 1024, count: 16 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
@@ -201,10 +201,12 @@ export class Committer {
   #takeBatch(): QueuedWrite[] {
     const small = this.#wasFull ? this.#takeWrites(BATCH.bytes, largeWriteFilter()) : [];
     if (small.length > 0) {
-      this.#shortBatchesLeft = SHORT_BATCHES.count;
+      if (this.#queue.some(isLarge)) this.#shortBatchesLeft = SHORT_BATCHES.count;
       return small;
     }
-    return this.#takeWrites(this.#shortBatchesLeft-- > 0 ? SHORT_BATCHES.bytes : BATCH.bytes, null);
+    if (this.#shortBatchesLeft === 0) return this.#takeWrites(BATCH.bytes, null);
+    this.#shortBatchesLeft--;
+    return this.#takeWrites(SHORT_BATCHES.bytes, null);
   }
 
   #takeWrites(
@@ -540,12 +542,16 @@ function rowsOf(write: Write, { self, random, alarmRootsOf }: CommitterOptions):
 /** Returns a test for the writes of a queue, in order: whether one is large, or shares a key with an earlier match. */
 function largeWriteFilter(): (queued: QueuedWrite) => boolean {
   const matchedKeys = new Set<string>();
-  return ({ bytes, rows, write }) => {
-    const keys = [...rows, ...write.conditions].map(({ key }) => key);
-    if (bytes <= SMALL_WRITE_BYTES && !keys.some((key) => matchedKeys.has(key))) return false;
+  return (queued) => {
+    const keys = [...queued.rows, ...queued.write.conditions].map(({ key }) => key);
+    if (!isLarge(queued) && !keys.some((key) => matchedKeys.has(key))) return false;
     for (const key of keys) matchedKeys.add(key);
     return true;
   };
+}
+
+function isLarge({ bytes }: QueuedWrite): boolean {
+  return bytes > SMALL_WRITE_BYTES;
 }
 
 /**

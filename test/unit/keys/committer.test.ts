@@ -151,11 +151,30 @@ test("behind a backlog of large values small writes get every other commit, but 
   expect(batches.map((values) => values.map((value) => value.split(".", 1)[0]))).toEqual([
     ["a", "a2"],
     ["small"],
-    ["b"], // a short batch, since small writes are about
+    ["b"], // at most 1 MiB, or one write
     ["late"],
     ["c"],
     ["newer"],
   ]);
+});
+
+test("after a small write has overtaken large values, 16 commits have 1 MiB, and later ones 4 MiB", async () => {
+  const { batches, put, pass, answer } = start();
+  const large = "x".repeat(1_000_000);
+  for (let i = 0; i < 24; i++) put(large, { id: `${i}`, key: `${i}` });
+  put("small");
+  await pass(0);
+  for (let i = 0; i < 18; i++) await answer();
+  expect(batches.map(({ length }) => length)).toEqual([4, 1, ...Array(16).fill(1), 4]);
+});
+
+test("a backlog of small writes alone fills each commit", async () => {
+  const { batches, put, pass, answer } = start();
+  const small = "x".repeat(15_000);
+  for (let i = 0; i < 1_000; i++) put(small, { id: `${i}`, key: `${i}` });
+  await pass(0);
+  for (let i = 0; i < 2; i++) await answer();
+  expect(batches.map((values) => Math.round(values.join("").length / 2 ** 20))).toEqual([4, 4, 4]);
 });
 
 test("background writes are queued first: a later put overtakes those beyond their share", async () => {

@@ -126,7 +126,8 @@ export class PermitLeases {
     checkSemaphoreName(semaphore);
     checkName(owner, "owner");
     using operation = this.#begin(semaphore, call);
-    const known = this.#knownGrant({ semaphore, owner });
+    // Without a hold, a retry could not tell whether another grant is the permit to release, or a later one.
+    const known = hold === "" ? null : this.#knownGrant({ semaphore, owner });
     const releaseGrant = known !== null && isOfHold(known, hold) ? known : undefined;
     const found = await this.#find({ semaphore, owner }, operation, releaseGrant);
     if (found === null || found.waiting || !isOfHold(found.grant, hold)) return false;
@@ -194,7 +195,7 @@ export class PermitLeases {
     };
     try {
       const { reply } = await askLeader(this.options, operation, findPermit, request);
-      // An earlier attempt may have released the permit. Another grant is then a later one, and must stay.
+      // An earlier attempt may have released the permit, and the owner may have acquired another since.
       const mayBeReleased = releaseGrant !== undefined && attempts > 1;
       if (mayBeReleased && reply.grant !== releaseGrant)
         return { grant: releaseGrant, waiting: false };

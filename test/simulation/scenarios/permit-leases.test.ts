@@ -20,7 +20,10 @@ class Caller {
   #calls = 0;
   #until = 0;
 
-  constructor(readonly owner: string) {}
+  constructor(
+    readonly owner: string,
+    readonly hold = "",
+  ) {}
 
   /** Whether the caller holds the permit, by its own clock. */
   get held(): boolean {
@@ -35,7 +38,7 @@ class Caller {
 
   acquire(waitMs = 0, { address, machine, core } = this.#next, timeoutMs = 10_000) {
     const sentAt = story.now;
-    const request = { semaphore: "jobs", limit: 1, owner: this.owner, waitMs };
+    const request = { semaphore: "jobs", limit: 1, owner: this.owner, hold: this.hold, waitMs };
     const answered = core.semaphores.leases.acquire(request, { timeoutMs });
     answered.then(
       (leaseMs) => {
@@ -54,7 +57,7 @@ class Caller {
 
   release({ core } = this.#next) {
     this.#until = 0;
-    return story.outcome(core.semaphores.leases.release("jobs", this.owner, {}));
+    return story.outcome(core.semaphores.leases.release("jobs", this.owner, {}, this.hold));
   }
 }
 
@@ -184,51 +187,65 @@ test("if the leader only finds a permit, as before 0.8.0, the node releases it b
       handle({ ...(request as object), releaseGrant: undefined }, call),
   );
   const [, second] = nodes;
-  const caller = new Caller("a");
+  const caller = new Caller("a", "first");
   story.value(caller.acquire(0, second));
   expect(caller.release(second).value).toBe(true);
   expect(story.owners()).toEqual([]);
 });
 
-test("if the response to a release is lost, the caller still learns that it has released its permit", () => {
-  let responses = 0;
-  changeFind((handle) => async (request, call) => {
-    const response = await handle(request, call);
-    if (responses++ === 0) throw new HedgerowError("outcome_unknown", "the response is lost");
-    return response;
-  });
-  const [, second] = nodes;
-  const caller = new Caller("a");
-  story.value(caller.acquire(0, second));
-  expect([caller.release(second).value, responses]).toEqual([true, 2]);
-  expect(story.owners()).toEqual([]);
-});
+test.each([
+  ["with", "first"],
+  ["without", ""],
+])(
+  "if the response to a release %s a hold is lost, the caller still learns that it has released its permit",
+  (_, hold) => {
+    let responses = 0;
+    changeFind((handle) => async (request, call) => {
+      const response = await handle(request, call);
+      if (responses++ === 0) throw new HedgerowError("outcome_unknown", "the response is lost");
+      return response;
+    });
+    const [, second] = nodes;
+    const caller = new Caller("a", hold);
+    story.value(caller.acquire(0, second));
+    expect([caller.release(second).value, responses]).toEqual([true, 2]);
+    expect(story.owners()).toEqual([]);
+  },
+);
 
-test("a repeated release spares the permit that its owner has taken meanwhile", () => {
+test("a retried release spares the permit that its owner has taken meanwhile", () => {
   const [leader, second] = nodes;
   let responses = 0;
   changeFind((handle) => async (request, call) => {
-    // Without its id, the repetition is as new as it is to the next leader.
+    // With another id the leader does not recognize the retry, and neither would the next leader.
     const response = await handle({ ...(request as object), releaseId: `${responses}` }, call);
     if (responses++ > 0) return response;
-    await new Caller("a").acquire(0, leader);
+    await new Caller("a", "later").acquire(0, leader);
     throw new HedgerowError("outcome_unknown", "the response is lost");
   });
-  const caller = new Caller("a");
+  const caller = new Caller("a", "first");
   story.value(caller.acquire(0, second));
   expect(caller.release(second).value).toBe(true);
   expect(story.owners()).toEqual(["a"]);
 });
 
-test("a node that knows an outdated grant releases the permit that the owner has now", () => {
-  const [, second, third] = nodes;
-  const caller = new Caller("a");
-  story.value(caller.acquire(0, second));
-  expect(caller.release(third).value).toBe(true);
-  story.value(caller.acquire(0, third));
-  expect([caller.release(second).value, caller.release(third).value]).toEqual([true, false]);
-  expect(story.owners()).toEqual([]);
-});
+test.each([0, 1])(
+  "after %d refused attempts, a node that knows an outdated grant releases the permit that the owner has now",
+  (refusals) => {
+    const [, second, third] = nodes;
+    const caller = new Caller("a");
+    story.value(caller.acquire(0, second));
+    expect(caller.release(third).value).toBe(true);
+    story.value(caller.acquire(0, third));
+    let attempts = 0;
+    changeFind((handle) => async (request, call) => {
+      if (attempts++ < refusals) throw new HedgerowError("overloaded", "refused on purpose");
+      return await handle(request, call);
+    });
+    expect([caller.release(second).value, caller.release(third).value]).toEqual([true, false]);
+    expect(story.owners()).toEqual([]);
+  },
+);
 
 test("an owner whose wait ends gets `not_acquired`, and its next call does not conflict with the last one", () => {
   Object.assign(story.cluster.network.faults, { maxDelayMs: 40 });

@@ -16,6 +16,8 @@ const (
 	maxGroupStreams = 100
 	// Time for which streams read by themselves after AwaitStreams was refused, as it is at an older node.
 	idleFallbackTime = 10 * time.Second
+	// Minimum timeout of the read after a slow AwaitStreams. The node's wait is added.
+	minReadTimeout = time.Second
 )
 
 // idleStreams lets the idle streams of a client share their long polls. The shared call has the timeout and the retries
@@ -41,7 +43,7 @@ type idleMember struct {
 	left chan idleOutcome
 }
 
-// idleOutcome has the failure of the shared call, or the time that it has spent of the next read's timeout.
+// idleOutcome has the failure of the shared call, if any, and its duration, which counts against the next read's timeout.
 type idleOutcome struct {
 	failure *Error
 	spent   time.Duration
@@ -102,7 +104,7 @@ func (i *idleStreams) poll(ctx context.Context, c *Client, p policy, group *idle
 				i.fallbackUntil, failure = time.Now().Add(idleFallbackTime), nil
 			}
 			for id := range group.members {
-				i.leaveLocked(group, id, idleOutcome{failure: failure})
+				i.leaveLocked(group, id, idleOutcome{failure: failure, spent: time.Since(startedAt)})
 			}
 		}
 		ids = group.markAwaitedLocked()

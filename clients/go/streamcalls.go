@@ -28,7 +28,7 @@ func (s *streamSide) carry() {
 
 // pollPolicy has a timeout that is shorter by the time that AwaitStreams has spent.
 func (s *streamSide) pollPolicy(spent time.Duration) policy {
-	timeout := max(s.client.timeout-spent, min(s.client.timeout, minAttemptTime)) + streamPollTime
+	timeout := max(s.client.timeout-spent, min(s.client.timeout, minReadTimeout)) + streamPollTime
 	return policy{what: s.what, timeout: timeout, longPoll: streamPollTime, allowedInClose: true}
 }
 

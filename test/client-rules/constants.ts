@@ -756,6 +756,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "idleFallbackTime",
     },
     {
+      what: "minimum timeout of the read after a slow AwaitStreams",
+      ms: 1_000,
+      why: "A healthy node can still respond, and a silent one ends the stream within 15 s.",
+      typescript: "transfer-calls.ts MIN_READ_TIMEOUT_MS",
+      python: "idle_streams.py _MIN_READ_TIMEOUT",
+      go: "minReadTimeout",
+    },
+    {
       what: "bytes of unread replies at which a sender stops reading",
       count: 16 * 1_024 * 1_024,
       why: "A program may send all its messages before it reads, and its memory stays bounded.",

@@ -41,8 +41,8 @@ export class IdleStreams {
   }
 
   /**
-   * Resolves when the stream should read again: at once until a shared call names it. The result is the milliseconds that
-   * this call has spent of the read's timeout. Throws if the node stays out of reach.
+   * Resolves when the stream should read again: at once until a shared call names it. The result is that call's
+   * duration in milliseconds, which counts against the read's timeout. Throws if the node stays out of reach.
    */
   async wait(id: string, signal: AbortSignal): Promise<number> {
     if (signal.aborted || this.calls.clock.now() < this.#fallbackUntil) return 0;
@@ -90,9 +90,9 @@ export class IdleStreams {
     const { clock } = this.calls;
     while (!signal.aborted) {
       for (const member of members.values()) member.isAwaited = true;
+      const startedAt = clock.now();
       try {
         const streams = [...members.keys()];
-        const startedAt = clock.now();
         const { ready } = await this.calls.call("awaitStreams", { streams }, { signal });
         for (const id of ready) this.leave(id, clock.now() - startedAt);
       } catch (thrown) {
@@ -100,7 +100,8 @@ export class IdleStreams {
         const error = HedgerowError.from(thrown);
         const isRefused = !mayRepeat(error, "read");
         if (isRefused && !signal.aborted) this.#fallbackUntil = clock.now() + FALLBACK_MS;
-        for (const id of [...members.keys()]) this.leave(id, isRefused ? 0 : error);
+        const outcome = isRefused ? clock.now() - startedAt : error;
+        for (const id of [...members.keys()]) this.leave(id, outcome);
       }
     }
   }

@@ -16,7 +16,7 @@ import { retryPauseMs } from "./retrier.ts";
 export const RECORDS_TIMEOUT_MS = 30_000;
 /** Maximum timeout of `CloseStream`, in milliseconds. No caller waits for it, and the node ends an unused stream by itself. */
 const CLOSE_STREAM_TIMEOUT_MS = 2_000;
-/** Milliseconds that a read has besides the node's wait, even if a slow `AwaitStreams` has used up its time. */
+/** Minimum timeout of the read after a slow `AwaitStreams`, in milliseconds. The node's wait is added. */
 const MIN_READ_TIMEOUT_MS = 1_000;
 
 /** The default timeout of each call, from the client's, and whether the program has left that at its default. */

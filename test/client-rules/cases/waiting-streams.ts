@@ -65,15 +65,18 @@ export const WAITING_STREAMS: readonly Case[] = [
       [{ fails: "outcome_unknown", afterMs: { min: 10_000, max: 12_500 } }, CLOSE],
     ],
   },
-  {
-    name: "a slow AwaitStreams and the read after it share one timeout",
+  ...Object.entries<Response>({
+    response: { message: { ready: ["s"] } },
+    refusal: { error: "not_found" },
+  }).map(([outcome, respond]): Case => ({
+    name: `after a slow ${outcome}, AwaitStreams and the next read share one timeout`,
     steps: [
       [...sending(IDLE), read(1, NO_MESSAGE), awaits(), { passMs: 5_000 }],
       { whenever: "ReadStream", respond: "nothing" },
-      { respondTo: "await", respond: { message: { ready: ["s"] } } },
+      { respondTo: "await", respond },
       [{ fails: "outcome_unknown", afterMs: { min: 5_000, max: 7_500 } }, CLOSE],
     ],
-  },
+  })),
   {
     name: "after full, a batch is offered without its messages, and sent again when the node can take it",
     steps: [

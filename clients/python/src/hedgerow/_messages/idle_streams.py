@@ -20,7 +20,7 @@ _MAX_GROUP_STREAMS = 100
 _FALLBACK_TIME = 10
 """Seconds for which streams read by themselves after AwaitStreams was refused, as it is at an older node."""
 _MIN_READ_TIMEOUT = 1
-"""Seconds that a read has besides the node's wait, even if a slow AwaitStreams has used up its time."""
+"""Minimum timeout of the read after a slow AwaitStreams, in seconds. The node's wait is added."""
 
 
 def poll_timeout_of(calls: Calls, spent: float = 0) -> float:
@@ -56,7 +56,7 @@ class IdleStreams:
     async def wait(self, calls: Calls, id: str) -> HedgerowError | float:
         """Returns when the stream should read again: at once until a shared call names it.
 
-        The result is the seconds that this call has spent of the read's timeout, or its lasting error.
+        The result is that call's duration in seconds, which counts against the read's timeout, or its lasting error.
         """
         if now() < self._fallback_until:
             return 0
@@ -84,7 +84,7 @@ class IdleStreams:
         return group
 
     async def _poll(self, calls: Calls, group: _Group) -> None:
-        timeout, failure = poll_timeout_of(calls), None
+        timeout, failure, started_at = poll_timeout_of(calls), None, now()
         try:
             while group.members:
                 for member in group.members.values():
@@ -99,7 +99,7 @@ class IdleStreams:
                 self._fallback_until = now() + _FALLBACK_TIME
         finally:
             for id in list(group.members):
-                self.leave(id, failure or 0)
+                self.leave(id, failure or now() - started_at)
 
 
 _by_client = WeakKeyDictionary[Calls, PerLoop[IdleStreams]]()

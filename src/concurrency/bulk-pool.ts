@@ -16,6 +16,8 @@ export interface BulkPoolOptions {
   readonly limit: () => number;
   /** Whether the node has memory for a stalled pool beyond its limit. */
   readonly mayGrow: () => boolean;
+  /** Called while the pool is stalled, and may not grow. */
+  readonly onBlocked: () => void;
   /** Counts a change of the used bytes in the node's budget. */
   readonly onChange: (bytes: number) => void;
   /** Called when work begins to wait for memory. */
@@ -144,11 +146,12 @@ export class BulkPool {
   }
 
   #restartStall(): void {
-    const { clock, mayGrow } = this.options;
+    const { clock, mayGrow, onBlocked } = this.options;
     this.#stall?.cancel();
     if (this.#waiters.size === 0) return;
     this.#stall = clock.schedule(POOL_STALL_MS, () => {
       if (mayGrow()) this.#stalledBytes = this.#used;
+      else onBlocked();
       this.#restartStall();
       this.admitSoon();
     });

@@ -15,6 +15,9 @@ const STREAM_SHARE = 1 / 8;
 /** Memory of one end of an open stream of messages. */
 const STREAM_END_BYTES = 32 * 1024;
 const WARN_EVERY_MS = 60_000;
+const BLOCKED_WARNING =
+  "unread messages of stalled streams fill the memory for streams, so large messages of other streams wait: " +
+  "read or close the stalled streams, send smaller messages, or raise the container's memory limit";
 
 /**
  * The share of the budget from which each use gets no more. Watches and streams stay for any time, so they leave memory for the
@@ -87,7 +90,8 @@ export class ClientMemory {
   /** The part of `bulk` that is in pools. */
   #pooledBytes = 0;
   #shortAt = -Infinity;
-  #warnedAt = -Infinity;
+  /** The time of the last warning of each kind. */
+  readonly #warnedAt = { short: -Infinity, blocked: -Infinity };
 
   constructor(
     private readonly clock: Clock,
@@ -233,12 +237,12 @@ export class ClientMemory {
     return this.#total < limit && used.watches + used.streams < limit * share;
   }
 
-  /** Warns at most once a minute. */
-  #warn(): void {
+  /** Warns of each kind at most once a minute. */
+  #warn(kind: "short" | "blocked" = "short"): void {
     const now = this.clock.now();
-    if (now - this.#warnedAt < WARN_EVERY_MS) return;
-    this.#warnedAt = now;
-    this.logger.warn(this.#message, { ...this.used });
+    if (now - this.#warnedAt[kind] < WARN_EVERY_MS) return;
+    this.#warnedAt[kind] = now;
+    this.logger.warn(kind === "short" ? this.#message : BLOCKED_WARNING, { ...this.used });
   }
 
   #newPool(share: number): BulkPool {
@@ -246,6 +250,7 @@ export class ClientMemory {
       clock: this.clock,
       limit: () => this.limit * share,
       mayGrow: () => this.#pooledBytes < this.limit * BULK_SHARES.beforeGrowth,
+      onBlocked: () => this.#warn("blocked"),
       onChange: (bytes) => {
         this.#pooledBytes += bytes;
         this.countBulk(bytes);

@@ -11,11 +11,13 @@ const MESSAGE_BYTES = 4 * MIB;
 function stalledPool() {
   const clock = new ManualClock();
   const limits = { containerBytes: 512 * MIB, spillBytes: 128 * MIB };
-  const memory = new ClientMemory(clock, silentLogger, limits);
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const memory = new ClientMemory(clock, logger, limits);
   const pool = memory.senders.outgoing;
   const reserve = (count: number) =>
     Array.from({ length: count }, () => pool.reserve(MESSAGE_BYTES, () => {}));
-  return { clock, memory, pool, reserve, stalled: reserve(5) };
+  return { clock, memory, warnings, reserve, stalled: reserve(5) };
 }
 
 test("after stalled streams have filled a pool, running ones take turns without another delay", () => {
@@ -41,6 +43,22 @@ test("a stalled pool grows only until the pools have half of the budget, and the
   expect(memory.used.bulk).toBe(memory.limit / 2);
   for (const each of [...stalled, ...more]) each.release();
   expect(reserve(10).filter(({ isGranted }) => isGranted)).toHaveLength(5);
+});
+
+test("when a stalled pool can grow no more, the node names the cause and the fix once a minute", () => {
+  const { clock, warnings, reserve, stalled } = stalledPool();
+  const ofStalls = () => warnings.filter((each) => /stalled streams.*: read or close/.test(each));
+  const more = reserve(14);
+  clock.pass(13 * POOL_STALL_MS);
+  expect(more.filter(({ isGranted }) => isGranted)).toHaveLength(13);
+  expect(ofStalls()).toHaveLength(0);
+  clock.pass(60_000);
+  expect(ofStalls()).toHaveLength(1);
+  clock.pass(POOL_STALL_MS);
+  expect(ofStalls()).toHaveLength(2);
+  for (const each of [...stalled, ...more]) each.release();
+  clock.pass(120_000);
+  expect(ofStalls()).toHaveLength(2);
 });
 
 test("a message that several streams hold counts once, until the last one has sent it", () => {

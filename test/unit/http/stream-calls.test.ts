@@ -1,6 +1,7 @@
 // OpenStream and its calls, at real nodes whose handlers are the library's.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { StreamHandler } from "../../../src/api/messages.ts";
+import { BulkTurnstile } from "../../../src/concurrency/bulk-turnstile.ts";
 import type { HedgerowError } from "../../../src/errors.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { ClientTokens } from "../../../src/http/access/access.ts";
@@ -147,6 +148,27 @@ test("one call at any node keeps idle streams alive, and returns those that have
   for (const wrong of [[], [busy.id, "x@other:1"]])
     expect(await outcomeOf(api.awaitStreams({ streams: wrong }))).toStartWith("invalid_argument");
 });
+
+test.each([
+  ["writes of 100 KB", 2, (stream: RawStream) => stream.write(["x".repeat(100_000)])],
+  ["empty reads", 4, ({ api, id }: RawStream) => api.readStream({ stream: id, sequence: 0n })],
+])(
+  "of six %s, %d respond in one turn of the event loop, and other calls pass",
+  async (_, count, call) => {
+    const clock = new ManualClock(); // a turn ends only when the test moves it
+    const { api } = await (await echoCluster()).start({ clock });
+    const streams = await Promise.all(Array.from({ length: 6 }, () => RawStream.open(api)));
+    using pass = spyOn(BulkTurnstile.prototype, "pass");
+    let responses = 0;
+    const calls = streams.map((stream) => call(stream).then(() => responses++));
+    await until("all calls are served", () => pass.mock.calls.length === 6 || responses === 6);
+    await until("the first calls respond", () => responses >= count);
+    await api.put({ key: "k", value: "v" });
+    expect(responses).toBe(count);
+    clock.pass(0);
+    await Promise.all(calls);
+  },
+);
 
 test("open streams count against maxStreams, and their waiting calls keep out no other call", async () => {
   const clock = new TurningClock();

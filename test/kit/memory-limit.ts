@@ -19,11 +19,14 @@ export function missingForMemoryLimits(): string | null {
 
 /** A container's memory limit, at which the kernel kills. Dispose it after its processes have ended. */
 export class MemoryLimit implements Disposable {
-  readonly #group = join(ownCgroup() as string, `test-memory-limit-${crypto.randomUUID()}`);
+  readonly #group: string;
 
-  constructor(mib: number) {
+  /** With `Infinity` only the limit of `parent` applies. */
+  constructor(mib: number, parent?: MemoryLimit) {
+    const folder = parent === undefined ? (ownCgroup() as string) : parent.#group;
+    this.#group = join(folder, `test-memory-limit-${crypto.randomUUID()}`);
     mkdirSync(this.#group);
-    this.resize(mib);
+    if (mib < Infinity) this.resize(mib);
     writeFileSync(join(this.#group, "memory.swappiness"), "0");
   }
 

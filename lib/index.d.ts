@@ -312,6 +312,12 @@ type ActorCalls<Methods> = {
 };
 /** One actor, as `cluster.actor` returns it. It holds no resources. */
 type ActorHandle<State, Methods> = ActorCalls<Methods> & ActorKey<State, Methods>;
+/** One stored actor, as `cluster.listActors` yields it. */
+interface ListedActor<State> {
+    /** The actor's key without its prefix. */
+    readonly id: string;
+    readonly state: State;
+}
 /** The members that each actor's handle has beside its methods. */
 interface ActorKey<State, Methods> {
     /** The actor's prefix and id. */
@@ -332,6 +338,13 @@ interface ActorKey<State, Methods> {
      * const { count } = await cluster.actor(Counter, "7").state();
      */
     state(options?: CallOptions): Promise<State>;
+    /**
+     * Like `state`, but returns undefined if the key is absent or deleted. An actor's own method of this name replaces it.
+     *
+     * @example
+     * if ((await cluster.actor(Counter, "7").findState()) === undefined) console.log("no such counter");
+     */
+    findState(options?: CallOptions): Promise<State | undefined>;
     /**
      * Yields the current state, then each change. A slow loop may skip states. The watch ends when `signal` aborts. Throws
      * the errors of `state` and of a key's watch, but never `expired`: it continues with the current state.
@@ -524,7 +537,7 @@ interface Placement {
     /** Adds the owners' slots to `picked`, in order of preference, until it is full. There must be enough seats. */
     pick(high: number, low: number, picked: Picked): void;
 }
-/** Collects the slots of distinct nodes. It is reused, so a lookup allocates nothing. */
+/** Collects the slots of distinct nodes. It is reused, which saves an array in each lookup. */
 declare class Picked {
     #private;
     readonly slots: Int32Array;
@@ -539,7 +552,7 @@ declare class Picked {
 
 /**
  * Computes which nodes own a key. The result depends only on the known nodes, not on their order or earlier changes.
- * Lookups allocate nothing. Created by `ring`, `rendezvous`, `multiprobe`, `ringHash` and `maglev`.
+ * Created by `ring`, `rendezvous`, `multiprobe`, `ringHash` and `maglev`.
  */
 declare class Sharder<T extends ShardNode = ShardNode> {
     #private;
@@ -668,8 +681,8 @@ interface MembersChange {
     readonly left: readonly MemberInfo[];
 }
 /**
- * Maps keys to members. Participants own keys; for reads, terminating members do too. Lookups allocate nothing. They
- * return members as of the last join, leave or state change, so call `members()` to see who is suspect now.
+ * Maps keys to members. Participants own keys; for reads, terminating members do too. Lookups return members as of
+ * the last join, leave or state change, so call `members()` to see who is suspect now.
  */
 interface MemberSharder {
     /**
@@ -1352,6 +1365,15 @@ interface Cluster extends AsyncDisposable {
      */
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     /**
+     * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
+     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
+     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one.
+     *
+     * @example
+     * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);
+     */
+    listActors<State extends object>(declaration: CallableActor<State>, options?: CallOptions): AsyncIterableIterator<ListedActor<State>>;
+    /**
      * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
      * order. A member that stops before the message reaches it has no reply.
      *
@@ -1831,7 +1853,10 @@ type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string
 /** A named alarm with its retry policy. The policy is not stored, so a rollout changes it for pending alarms too. */
 interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string> {
     readonly run: AlarmHandler<State, Node, AlarmName>;
-    /** Attempts in all, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on. */
+    /**
+     * Maximum attempts, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on.
+     * An attempt whose process crashes is retried even beyond this limit, and three crashes in a row fail the alarm.
+     */
     readonly attempts?: number | undefined;
     /** Milliseconds after the first failed attempt. The pause doubles, and has a random part of up to a half. Default 1,000. */
     readonly firstPauseMs?: number | undefined;
@@ -2932,6 +2957,7 @@ declare class Hedgerow implements HedgerowNode {
     observe(observer: MembersObserver, options?: ObserveOptions): () => void;
     sendToOwner(key: string, data: Bytes, options?: SendToOwnerOptions): Promise<Uint8Array>;
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
+    listActors<State extends object>(declaration: CallableActor<State>, options?: CallOptions): AsyncIterableIterator<ListedActor<State>>;
     ownerOf(key: string): MemberInfo | null;
     owned(key: string): OwnedKey | null;
     observeOwned(observer: OwnedObserver, options?: ObserveOwnedOptions): () => void;
@@ -2982,4 +3008,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

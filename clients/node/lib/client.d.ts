@@ -299,6 +299,12 @@ type ActorCalls<Methods> = {
 };
 /** One actor, as `cluster.actor` returns it. It holds no resources. */
 type ActorHandle<State, Methods> = ActorCalls<Methods> & ActorKey<State, Methods>;
+/** One stored actor, as `cluster.listActors` yields it. */
+interface ListedActor<State> {
+    /** The actor's key without its prefix. */
+    readonly id: string;
+    readonly state: State;
+}
 /** The members that each actor's handle has beside its methods. */
 interface ActorKey<State, Methods> {
     /** The actor's prefix and id. */
@@ -319,6 +325,13 @@ interface ActorKey<State, Methods> {
      * const { count } = await cluster.actor(Counter, "7").state();
      */
     state(options?: CallOptions): Promise<State>;
+    /**
+     * Like `state`, but returns undefined if the key is absent or deleted. An actor's own method of this name replaces it.
+     *
+     * @example
+     * if ((await cluster.actor(Counter, "7").findState()) === undefined) console.log("no such counter");
+     */
+    findState(options?: CallOptions): Promise<State | undefined>;
     /**
      * Yields the current state, then each change. A slow loop may skip states. The watch ends when `signal` aborts. Throws
      * the errors of `state` and of a key's watch, but never `expired`: it continues with the current state.
@@ -1131,6 +1144,15 @@ interface Cluster extends AsyncDisposable {
      */
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     /**
+     * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
+     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
+     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one.
+     *
+     * @example
+     * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);
+     */
+    listActors<State extends object>(declaration: CallableActor<State>, options?: CallOptions): AsyncIterableIterator<ListedActor<State>>;
+    /**
      * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
      * order. A member that stops before the message reaches it has no reply.
      *
@@ -1551,7 +1573,10 @@ type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string
 /** A named alarm with its retry policy. The policy is not stored, so a rollout changes it for pending alarms too. */
 interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string> {
     readonly run: AlarmHandler<State, Node, AlarmName>;
-    /** Attempts in all, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on. */
+    /**
+     * Maximum attempts, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on.
+     * An attempt whose process crashes is retried even beyond this limit, and three crashes in a row fail the alarm.
+     */
     readonly attempts?: number | undefined;
     /** Milliseconds after the first failed attempt. The pause doubles, and has a random part of up to a half. Default 1,000. */
     readonly firstPauseMs?: number | undefined;
@@ -2218,13 +2243,13 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      */
     members: MemberStatus[];
     /**
-     * Absent on nodes of 0.1.0 (3ca1cb9).
+     * Absent on nodes of the early 0.1.0.
      *
      * @generated from field: hedgerow.v1.NodeSettings settings = 6;
      */
     settings?: NodeSettings | undefined;
     /**
-     * Absent without `ask_members`, and on nodes of 0.1.0 (3ca1cb9).
+     * Absent without `ask_members`, and on nodes of the early 0.1.0.
      *
      * @generated from field: hedgerow.v1.ClusterReport cluster = 7;
      */
@@ -2413,6 +2438,24 @@ type HandlerFailure = Message<"hedgerow.v1.HandlerFailure"> & {
      * @generated from field: uint64 count = 5;
      */
     count: bigint;
+    /**
+     * The key, if the kind is `key`. Absent from a node before 0.8.0, like the next two fields.
+     *
+     * @generated from field: optional string key = 6;
+     */
+    key?: string | undefined;
+    /**
+     * Whether the handler has run a step of the key's state, for a message or an alarm.
+     *
+     * @generated from field: optional bool is_step = 7;
+     */
+    isStep?: boolean | undefined;
+    /**
+     * Name of the alarm. Empty: the alarm without a name. Absent: the handler had a message.
+     *
+     * @generated from field: optional string alarm = 8;
+     */
+    alarm?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.HandlerFailure.
@@ -2486,7 +2529,7 @@ type NodeReport = Message<"hedgerow.v1.NodeReport"> & {
      */
     condition?: NodeCondition | undefined;
     /**
-     * Error code if the member did not respond. `not_supported` means that the member runs 0.1.0 (3ca1cb9).
+     * Error code if the member did not respond. `not_supported` means that the member runs the early 0.1.0.
      *
      * @generated from field: string error = 3;
      */
@@ -2719,7 +2762,7 @@ type MemberStatus = Message<"hedgerow.v1.MemberStatus"> & {
      */
     name: string;
     /**
-     * Release that the member runs, such as `0.1.0`. Empty for members of 0.1.0 (3ca1cb9).
+     * Release that the member runs, such as `0.1.0`. Empty for members of the early 0.1.0.
      *
      * @generated from field: string release = 5;
      */
@@ -3236,7 +3279,7 @@ type GetResponse = Message<"hedgerow.v1.GetResponse"> & {
     /**
      * Token for the next page. Empty after the last page. Absent if the request has no `page_token`.
      *
-     * Nodes of 0.1.0 (3ca1cb9) ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
+     * Nodes of the early 0.1.0 ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
      *
      * @generated from field: optional string next_page_token = 2;
      */
@@ -5578,7 +5621,7 @@ type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
      */
     prefix: string;
     /**
-     * Number of alarms that will ring, including the late ones.
+     * Number of alarms that will fire, including the late ones.
      *
      * @generated from field: uint32 pending = 2;
      */
@@ -7153,7 +7196,8 @@ type NamedAlarmHandler = Message<"hedgerow.v1.NamedAlarmHandler"> & {
      */
     name: string;
     /**
-     * Attempts in all, including the first. Absent: no limit.
+     * Maximum attempts, including the first. Absent: no limit. An attempt whose process ends without a result is retried
+     * even beyond this limit, and three such attempts in a row fail the alarm.
      *
      * @generated from field: optional uint32 attempts = 2;
      */
@@ -7702,13 +7746,13 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      */
     state?: string | undefined;
     /**
-     * Whether one of the key's alarms rings. Delivery.attempt then counts the alarm's attempts, and there is no message.
+     * Whether one of the key's alarms fires. Delivery.attempt then counts the alarm's attempts, and there is no message.
      *
      * @generated from field: bool is_alarm = 3;
      */
     isAlarm: boolean;
     /**
-     * Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it rings.
+     * Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it fires.
      *
      * @generated from field: google.protobuf.Timestamp alarm_time = 4;
      */
@@ -7742,7 +7786,7 @@ declare const StepInputSchema: GenMessage<StepInput>;
  */
 type NamedAlarmTimes = Message<"hedgerow.v1.NamedAlarmTimes"> & {
     /**
-     * The key's named alarms that have a next attempt, except the one that rings.
+     * The key's named alarms that have a next attempt, except the one that fires.
      *
      * @generated from field: repeated hedgerow.v1.NamedAlarmTime times = 1;
      */
@@ -7793,7 +7837,7 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      */
     alarmInMs?: number | undefined;
     /**
-     * Removes the alarm. An alarm that rings is removed anyway, unless the step sets a new one.
+     * Removes the alarm. An alarm that fires is removed anyway, unless the step sets a new one.
      *
      * @generated from field: bool cancel_alarm = 3;
      */
@@ -8158,7 +8202,7 @@ declare enum AlarmPhase {
      */
     UNSPECIFIED = 0,
     /**
-     * The alarm will ring, and is not late.
+     * The alarm will fire, and is not late.
      *
      * @generated from enum value: ALARM_PHASE_PENDING = 1;
      */
@@ -8170,7 +8214,7 @@ declare enum AlarmPhase {
      */
     LATE = 2,
     /**
-     * The alarm rings no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
+     * The alarm fires no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
      *
      * @generated from enum value: ALARM_PHASE_FAILED = 3;
      */
@@ -8832,7 +8876,7 @@ declare const HedgerowService: GenService<{
         output: typeof AddStatePrefixResponseSchema;
     };
     /**
-     * Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm rings.
+     * Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
      *
      * - `not_found`: there is no such prefix.
      * - `taken`: a member's flag or option, or an attached process, still declares the prefix.
@@ -8848,7 +8892,7 @@ declare const HedgerowService: GenService<{
     /**
      * Returns the leader's counts of alarms for each state prefix.
      *
-     * - `not_supported`: the leader has a release before 0.6.0, and rings no alarm. Update that node.
+     * - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AlarmCounts
      */
@@ -8873,7 +8917,7 @@ declare const HedgerowService: GenService<{
     /**
      * Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
      *
-     * An alarm that changes during the call is skipped. So are a key's named alarms while one of them has begun an attempt.
+     * An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
      */
@@ -9841,4 +9885,4 @@ declare function createClient(options: ClientOptions): HedgerowClient;
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
 export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

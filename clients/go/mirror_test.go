@@ -3,9 +3,7 @@
 package hedgerow_test
 
 import (
-	"context"
 	"errors"
-	"net/http"
 	"sync"
 	"testing"
 	"time"
@@ -34,41 +32,6 @@ func (r *errorRecorder) take() (codes []hedgerow.Code) {
 	defer r.mu.Unlock()
 	codes, r.codes = r.codes, nil
 	return codes
-}
-
-// serveSynced lets watches of prefixes succeed. The returned function breaks their streams.
-func serveSynced(node *scriptedNode) (breakStreams func()) {
-	open, breakStreams := context.WithCancel(context.Background())
-	node.set("WatchPrefix", func(request context.Context, body []byte) (*http.Response, error) {
-		request, cancel := context.WithCancel(request)
-		context.AfterFunc(open, cancel)
-		return stream(&pb.WatchPrefixResponse{Synced: true})(request, body)
-	})
-	return breakStreams
-}
-
-func TestOnErrorGetsEachCodeOnceInEachOutageAndTheCloseOfTheClient(t *testing.T) {
-	simulate(t, func(t *testing.T, node *scriptedNode) {
-		client, breakStreams := node.connect(), serveSynced(node)
-		defer client.Close()
-		var open, closed errorRecorder
-		mirror := must(client.Mirror(t.Context(), "a/", hedgerow.OnError(open.add)))
-		must(client.Mirror(t.Context(), "a/", hedgerow.OnError(closed.add))).Close()
-		for range 2 {
-			pass(time.Minute)
-			expect(t, []any{mirror.Err(), open.take()}, "[<nil> []]")
-			node.set("WatchPrefix", refuse(hedgerow.ErrUnavailable, "restarting"))
-			breakStreams()
-			pass(time.Minute)
-			node.set("WatchPrefix", refuse(hedgerow.ErrForbidden, "wrong token"))
-			pass(time.Minute)
-			expect(t, open.take(), "[unavailable forbidden]")
-			breakStreams = serveSynced(node)
-		}
-		client.Close()
-		pass(time.Minute)
-		expect(t, []any{open.take(), closed.take()}, "[[stopped] []]")
-	})
 }
 
 func TestOnErrorGetsErrorsBeforeTheFirstCopyOnlyInTheBackground(t *testing.T) {

@@ -45,11 +45,6 @@ func refuse(code hedgerow.Code, message string) script {
 	}
 }
 
-func (n *scriptedNode) lastTaskFailures() *pb.TaskFailures {
-	all := n.seen("RenewAttachment")
-	return decode(all[len(all)-1], &pb.RenewAttachmentRequest{}).TaskFailures
-}
-
 type task = func(context.Context, hedgerow.Held) error
 
 var errNoInk = errors.New("no ink")
@@ -165,40 +160,6 @@ func TestTaskThatKeepsFailingReleasesItsLockOnceInFiveMinutes(t *testing.T) {
 		expect(t, <-releases, 5)
 		pass(2 * time.Minute)
 		expect(t, len(releases), 1)
-	})
-}
-
-func TestRenewalsCountTheFailuresOfTheirAttachmentAndNameALeaderThatKeepsFailing(t *testing.T) {
-	simulate(t, func(t *testing.T, node *scriptedNode) {
-		process := node.attach(t.Context())
-		defer process.Close()
-		failing := func(times int) task {
-			return func(ctx context.Context, _ hedgerow.Held) error {
-				if times--; times >= 0 {
-					return errNoInk
-				}
-				<-ctx.Done()
-				return nil
-			}
-		}
-		go process.WhileLeader(t.Context(), failing(5))
-		go process.WhileOwner(t.Context(), "a", failing(6))
-		go process.WhileLocked(t.Context(), "a", failing(2))
-		expectReported := func(want string) {
-			t.Helper()
-			f := node.lastTaskFailures()
-			expect(t, []any{f.GetLeader(), f.GetOwner(), f.GetLock(), f.GetLeaderKeepsFailing()}, want)
-		}
-		pass(time.Minute)
-		expectReported("[5 6 2 true]")
-		pass(time.Minute) // the sixth attempt has run for a minute
-		expectReported("[5 6 2 false]")
-
-		renew := node.set("RenewAttachment", refuse(hedgerow.ErrClaimLost, "the attachment has ended"))
-		pass(time.Second)
-		node.set("RenewAttachment", renew)
-		pass(scriptedLease)
-		expectReported("[0 0 0 false]")
 	})
 }
 

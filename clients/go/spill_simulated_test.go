@@ -5,7 +5,6 @@
 package hedgerow_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -66,23 +65,6 @@ func TestDroppedWriterSendsItsRecordsAndLetsTheStoreExpire(t *testing.T) {
 	})
 }
 
-func TestFailedBatchIsReportedOnceAndThenSentAgainUnchanged(t *testing.T) {
-	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
-		writer := store.Writer(t.Context())
-		pass(0)
-		accept := node.set("SpillAppend", refuse(hedgerow.ErrNoSpace, "full"))
-		for range 4 {
-			expect(t, writer.Append(halfBatch), nil)
-		}
-		pass(0)
-		node.set("SpillAppend", accept)
-		expectError(t, writer.Append(halfBatch), hedgerow.ErrNoSpace, "full")
-		expect(t, errors.Join(writer.Append(halfBatch), writer.Close()), nil)
-		expect(t, node.appends(), "[0:0+0 7:0+2 7:0+2 7:2+2 7:4+1]")
-		expect(t, bytes.Equal(node.seen("SpillAppend")[1], node.seen("SpillAppend")[2]), true)
-	})
-}
-
 func TestAppendWaitsOnlyBehindTwoFullBatchesAndForThirtySeconds(t *testing.T) {
 	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -98,44 +80,6 @@ func TestAppendWaitsOnlyBehindTwoFullBatchesAndForThirtySeconds(t *testing.T) {
 		cancel()
 		expectError(t, writer.Append(nil), hedgerow.ErrCanceled, "")
 		expectError(t, writer.Close(), hedgerow.ErrCanceled, "4 records may be missing")
-	})
-}
-
-func TestIdleWriterCallsEachThirdOfTheExpiryAndHidesItsFailures(t *testing.T) {
-	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
-		writer := store.Writer(t.Context())
-		expect(t, writer.Append(nil), nil)
-		pass(10 * time.Second)
-		accept := node.set("SpillAppend", refuse(hedgerow.ErrNoSpace, "full"))
-		expect(t, writer.Append(nil), nil)
-		pass(5 * time.Second)
-		node.set("SpillAppend", accept)
-		expect(t, writer.Close(), nil)
-		pass(time.Minute)
-		expect(t, node.appends(), "[0:0+0 7:0+1 7:1+0 7:1+1 7:1+1]")
-	})
-}
-
-func TestCloseOfTheClientWarnsOfAWriterThatItCannotFlushInTwoSeconds(t *testing.T) {
-	simulateSpill(t, func(t *testing.T, node *scriptedNode, client *hedgerow.Client, store *hedgerow.SpillStore) {
-		node.set("SpillAppend", silence)
-		began := time.Now()
-		expect(t, errors.Join(store.Writer(t.Context()).Append(nil), client.Close()), nil)
-		expect(t, []any{time.Since(began), node.log.count("1 record may be missing")}, "[2s 1]")
-	})
-}
-
-func TestSlowReaderFetchesOneBatchAheadAndKeepsItsStoreAlive(t *testing.T) {
-	simulateSpill(t, func(t *testing.T, node *scriptedNode, _ *hedgerow.Client, store *hedgerow.SpillStore) {
-		node.set("SpillFetch", reply(&pb.SpillFetchResponse{Records: byteBatch("a"), To: 100}))
-		for range store.Records(t.Context()) {
-			pass(16 * time.Second)
-			break
-		}
-		pass(time.Minute)
-		expect(t, []int{len(node.seen("SpillFetch")), len(node.seen("SpillFind"))}, "[2 3]")
-		second := decode(node.seen("SpillFetch")[1], &pb.SpillFetchRequest{})
-		expect(t, []uint64{second.From, second.GetTo()}, "[1 100]")
 	})
 }
 

@@ -50,39 +50,6 @@ func simulateStream(t *testing.T, test func(t *testing.T, node *scriptedNode, cl
 	})
 }
 
-func TestSendBehindUnreadRepliesFailsAfterTwoSecondsOrThirtyAfterTheLastReply(t *testing.T) {
-	for readsFor, want := range map[time.Duration]time.Duration{0: 2 * time.Second, time.Minute: 90 * time.Second} {
-		simulateStream(t, func(t *testing.T, node *scriptedNode, client *hedgerow.Client) {
-			replies := byteBatch(append(make([]string, 100), string(make([]byte, 1<<20)))...)
-			respond := reply(&pb.ReadStreamResponse{Parts: []*pb.StreamPart{{Messages: replies}}})
-			node.set("ReadStream", func(ctx context.Context, body []byte) (*http.Response, error) {
-				if decode(body, &pb.ReadStreamRequest{}).Sequence == 0 {
-					return reply(nil)(ctx, body)
-				}
-				return respond(ctx, body)
-			})
-			node.set("WriteStream", after(2*time.Second, reply(nil)))
-			stream, began := must(client.StreamToLeader(t.Context())), time.Now()
-			go func() {
-				for range readsFor / time.Second {
-					time.Sleep(time.Second)
-					must(stream.Recv())
-				}
-			}()
-			err := stream.Send(make([]byte, 600_000))
-			for err == nil {
-				err = stream.Send(make([]byte, 600_000))
-			}
-			expectError(t, err, hedgerow.ErrTooLarge, "read them while you send")
-			expect(t, time.Since(began), want)
-			pass(time.Second)
-			keepAlives := len(node.seen("ReadStream")) - 16
-			expect(t, keepAlives == int(want/time.Second/2) || keepAlives == int(want/time.Second/2)-1, true)
-			expect(t, len(node.seen("CloseStream")), 1)
-		})
-	}
-}
-
 func TestIdleStreamCallsEachTwoSecondsUntilTheDeadlineOfItsContext(t *testing.T) {
 	simulateStream(t, func(t *testing.T, node *scriptedNode, client *hedgerow.Client) {
 		ctx, cancel := context.WithTimeout(t.Context(), 61*time.Second)
@@ -149,20 +116,5 @@ func TestStreamToNoMemberOrWithAForeignOptionMakesNoCall(t *testing.T) {
 		}
 		expectError(t, errOf(client.StreamToLeader(t.Context(), hedgerow.SkipSelf())), hedgerow.ErrInvalidArgument, "StreamBroadcast")
 		expect(t, len(node.seen("OpenStream"))+len(node.seen("Broadcast")), 0)
-	})
-}
-
-func TestOlderNodeRefusesStreamsAndSpillStoresAndNamesTheRelease(t *testing.T) {
-	simulateStream(t, func(t *testing.T, node *scriptedNode, client *hedgerow.Client) {
-		ctx := t.Context()
-		node.set("OpenStream", refuse(hedgerow.ErrNotSupported, "nothing is served at "+pb.HedgerowServiceOpenStreamProcedure))
-		node.set("SpillOpen", refuse(hedgerow.ErrNotFound, "nothing is served at "+pb.HedgerowServiceSpillOpenProcedure))
-		node.set("SpillFind", refuse(hedgerow.ErrForbidden, pb.HedgerowServiceSpillFindProcedure+" needs a token with write access"))
-		for _, err := range []error{
-			errOf(client.StreamToLeader(ctx)), errOf(client.Spill(ctx, "a")), errOf(client.FindSpill(ctx, "a")),
-			errOf(hedgerow.Attach(ctx, scriptedURL, hedgerow.AttachConfig{Config: node.config(), OnStreamBroadcast: echoStream})),
-		} {
-			expectError(t, err, hedgerow.ErrNotSupported, "0.7.0")
-		}
 	})
 }

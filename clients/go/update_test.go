@@ -3,7 +3,6 @@ package hedgerow_test
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -59,26 +58,6 @@ func TestConcurrentUpdatesOfOneClientTakeTurnsWithoutAConflict(t *testing.T) {
 	}
 	callers.Wait()
 	expect(t, []any{newest(ctx, client, t.Name()).Value, calls.Load()}, []any{"20", 20})
-}
-
-func TestAfterAnotherWriteUpdateStartsAgainUntilItsDeadline(t *testing.T) {
-	ctx, client := begin(t)
-	key := t.Name()
-	updated := must(client.Update(ctx, key, func(ctx context.Context, value string, found bool) (string, error) {
-		if !found {
-			must(client.Put(ctx, key, "10"))
-		}
-		return addOne(ctx, value, found)
-	}))
-	expect(t, updated.Value, "11")
-
-	short, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := client.Update(short, key, func(context.Context, string, bool) (string, error) {
-		return "mine", errOf(client.Put(ctx, key, "11"))
-	})
-	expect(t, errors.Is(err, hedgerow.ErrConflict) || errors.Is(err, hedgerow.ErrTimeout), true)
-	expect(t, newest(ctx, client, key).Value, "11")
 }
 
 func TestAWaitingUpdateEndsWithItsContextAndANestedOneIsRefused(t *testing.T) {

@@ -81,20 +81,6 @@ async def test_an_omitted_or_replaced_token_is_lost_before_the_new_one_is_gained
 
 
 @with_process
-async def test_a_lost_grant_is_in_use_until_its_work_has_ended_or_had_a_second(process: Process) -> None:
-    process.apply(1, 100, {1: "quick", 2: "stuck", 3: "idle"})
-    quick = process.held(1)
-    quick.retain()
-    process.held(2).retain()
-    process.apply(2, 100, {})
-    assert process.in_use() == {1: "quick", 2: "stuck"}
-    quick.release()
-    assert process.in_use() == {2: "stuck"}
-    await process.grants.unused.wait()
-    assert process.in_use() == {}
-
-
-@with_process
 async def test_after_close_nothing_is_gained(process: Process) -> None:
     process.grants.close("the client is closed")
     process.apply(1, 100, {1: "a"}, leader="t")

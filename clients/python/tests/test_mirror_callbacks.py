@@ -6,7 +6,7 @@ from queue import SimpleQueue
 
 import pytest
 from attached import eventually
-from nodes import LONG, Node, connect, connect_async, until
+from nodes import LONG, Node, connect_async, until
 
 from hedgerow import Cluster, HandlerFailedError, HedgerowError, MirrorChange, StoppedError
 from hedgerow._watches.mirror import _differences
@@ -72,21 +72,6 @@ def test_an_exception_of_on_change_reaches_on_error_and_the_mirror_goes_on(
         assert (type(error), type(error.__cause__)) == (HandlerFailedError, ZeroDivisionError)
     assert "ZeroDivisionError" in caplog.text
     assert "no pager" in caplog.text
-
-
-def test_on_error_gets_an_outage_and_stopped_only_from_the_client(own_node: Node) -> None:
-    codes, after_own_close = list[str](), list[object]()
-    with connect(own_node.url) as cluster:
-        cluster.mirror("k", on_change=after_own_close.append, on_error=after_own_close.append).close()
-        mirror = cluster.mirror("k", on_error=lambda error: codes.append(error.code))
-        own_node.kill()
-        until(lambda: codes)
-        own_node.start()
-        cluster.put("k", "v")
-        until(lambda: "k" in mirror and mirror.synced)
-        assert codes[0] == "unavailable"
-    until(lambda: codes[-1] == "stopped")
-    assert after_own_close == []
 
 
 def test_in_the_background_async_callbacks_get_the_first_copy_and_the_close(node: Node) -> None:

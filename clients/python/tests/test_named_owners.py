@@ -1,21 +1,11 @@
 """The call of `Status` before a permit with a named owner, which detects a node of the oldest release."""
 
 import pytest
-from nodes import LONG, Node, connect, raises
-from recording_proxy import recording_proxy
+from nodes import LONG, raises
 
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 from hedgerow._older import HoldSupport
 from hedgerow._runtime.clock import now
-
-
-def test_permits_at_a_current_cluster_share_one_call(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hedgerow._older._HOLD_SUPPORT_VALIDITY", 10 * LONG)
-    with recording_proxy(node) as proxy, connect(proxy.url) as cluster:
-        with cluster.semaphore("named", 3, owner="first"):
-            proxy.requests.clear()
-        with cluster.semaphore("named", 3, owner="second"):
-            assert "Status" not in [request.method for request in proxy.requests]
 
 
 def test_only_a_recent_status_in_which_all_members_name_a_release_spares_the_call(

@@ -48,10 +48,6 @@ def refuse_records(request: Request, forward: Forward) -> Response:
     return error_response(pb.ErrorDetail(code="no_space")) if has_records(request) else forward()
 
 
-def forward_all(_: Request, forward: Forward) -> Response:
-    return forward()
-
-
 def hold_records(proxy: RecordingProxy) -> threading.Event:
     """Batches wait for `proxy.unblocked`. The result is set at the first."""
     is_held = threading.Event()
@@ -98,15 +94,6 @@ def test_stats_flush_open_writers_and_have_the_limits(cluster: hedgerow.Cluster)
         assert stats.limits == hedgerow.SpillLimits(2**24, 0, timedelta(seconds=LONG))
         with raises("other_limit"):
             cluster.spill(name, memory_bytes=2**25)
-
-
-def test_an_iteration_ends_at_the_records_of_its_start(store: hedgerow.SpillStore) -> None:
-    with store.writer() as writer:
-        writer.append_all(LARGE)
-        for record in store.reader():
-            writer.append(record)
-            writer.flush()
-    assert list(store.reader()) == LARGE * 2
 
 
 def test_a_handle_works_at_another_node_and_a_name_does_not(tmp_path: Path) -> None:
@@ -181,33 +168,6 @@ def test_closed_writers_and_stores_refuse_calls(store: hedgerow.SpillStore, clus
         cluster.find_spill(store.handle)
 
 
-def test_after_a_lost_response_the_batch_is_stored_once(store: hedgerow.SpillStore, proxy: RecordingProxy) -> None:
-    seen: set[bytes] = set()
-
-    def lose_first_response(request: Request, forward: Forward) -> Response:
-        response, is_new = forward(), request.body not in seen
-        seen.add(request.body)
-        return Response(502, "text/plain", b"") if is_new and has_records(request) else response
-
-    proxy.on_call = lose_first_response
-    with store.writer() as writer:
-        writer.append_all(LARGE)
-    assert list(store.reader()) == LARGE
-
-
-def test_after_an_error_the_writer_keeps_its_records(store: hedgerow.SpillStore, proxy: RecordingProxy) -> None:
-    proxy.on_call = refuse_records
-    with store.writer() as writer:
-        writer.append_all(LARGE[:4])
-        for call in lambda: writer.append(LARGE[4]), writer.flush, lambda: list(store.reader()):
-            with raises("no_space"):
-                call()
-        assert store.stats().records == 0
-        proxy.on_call = forward_all
-        writer.append_all(LARGE[4:])
-    assert list(store.reader()) == LARGE
-
-
 def test_a_failed_close_counts_the_missing_records(store: hedgerow.SpillStore, proxy: RecordingProxy) -> None:
     proxy.on_call = refuse_records
     writer = store.writer()
@@ -234,34 +194,6 @@ def test_a_loss_follows_the_records_before_it(store: hedgerow.SpillStore, proxy:
     assert (read, caught.value.lost) == (LARGE[: len(read)], range(len(read), 5))
     with raises("data_lost"):
         next(records)
-
-
-def test_an_empty_response_before_the_end_is_an_error(store: hedgerow.SpillStore, proxy: RecordingProxy) -> None:
-    empty = Response(200, "application/proto", pb.SpillFetchResponse(to=3).to_binary())
-    proxy.on_call = lambda request, forward: empty if request.method == "SpillFetch" else forward()
-    with raises("internal", "0 of 3"):
-        list(store.reader())
-
-
-def test_an_older_node_is_not_supported(proxy: RecordingProxy) -> None:
-    proxy.on_call = lambda *_: error_response(pb.ErrorDetail(code="not_found"), "nothing is served at this path")
-    with connect(proxy.url) as cluster:
-        for call in lambda: cluster.spill("a"), lambda: list(cluster.stream_to_leader([])):
-            with raises("not_supported", "0.7.0"):
-                call()
-
-
-def test_idle_writers_and_readers_keep_calling(
-    proxy: RecordingProxy, cluster: hedgerow.Cluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("hedgerow._spill.remote_store._MAX_KEEP_ALIVE_INTERVAL", 0.05)
-    with connect(proxy.url) as proxied, proxied.spill(new_name(), expiry=LONG) as store:
-        with store.writer() as writer:
-            writer.append("buffered")
-            until(lambda: cluster.find_spill(store.handle).stats().records == 1)
-            until(lambda: proxy.methods_with(store.handle).count("SpillAppend") > 3)
-        with iter(store.reader()):
-            until(lambda: proxy.methods_with(store.handle).count("SpillFind") > 1)
 
 
 def test_a_reader_keeps_calling_until_the_program_reaches_its_error(

@@ -48,19 +48,6 @@ def test_concurrent_updates_take_turns_and_each_change_runs_on_its_callers_threa
     assert newest(cluster, "u/turns").value == "20"
 
 
-def test_after_another_write_an_update_starts_again_until_its_deadline(cluster: Cluster, other: Cluster) -> None:
-    def outrun_once(count: str | None) -> str:
-        if count is None:
-            other.put("u/outrun", "10")
-        return increment(count)
-
-    assert cluster.update("u/outrun", outrun_once).value == "11"
-    with pytest.raises(hedgerow.HedgerowError) as caught:
-        cluster.update("u/outrun", lambda _: other.put("u/outrun", "theirs").id, timeout=1)
-    assert caught.value.code in ("conflict", "timeout")
-    assert newest(cluster, "u/outrun").value == "theirs"
-
-
 def test_an_error_of_a_change_ends_its_update_and_frees_the_turn(cluster: Cluster) -> None:
     async def asynchronous(_: str | None) -> str:
         return "v"

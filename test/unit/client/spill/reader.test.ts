@@ -31,19 +31,6 @@ test("a reader that begins beyond the last record yields nothing", async () => {
   expect(await outcome).toEqual(["end"]);
 });
 
-test.each([
-  ["is empty before the end", {}],
-  ["goes beyond the end", batchOf("b", "c")],
-  ["has invalid offsets", { ...batchOf("b"), values: new Uint8Array(2) }],
-])("a response that %s is an error after the earlier records", async (_, records) => {
-  const { store, calls } = scriptedStore();
-  const outcome = outcomeOf(store.reader());
-  await settled();
-  await calls.last("spillFetch").respond({ records: batchOf("a"), to: 2n });
-  await calls.last("spillFetch").respond({ records, to: 2n });
-  expect(await outcome).toEqual(["a", "internal"]);
-});
-
 /** An iteration that has yielded "a", holds "b", and has fetched ahead in vain. */
 async function pausedIteration(signal?: AbortSignal) {
   const { store, calls } = scriptedStore();

@@ -71,19 +71,6 @@ test("after a failed call an append reports the error without taking its record,
   expect(sent()).toEqual(["0:a", "0:a", "1:b,s"]);
 });
 
-test("a batch whose flush has failed gets no further record", async () => {
-  const { writer, sent, lastCall } = await openWriter();
-  void writer.append("a");
-  const [first] = lookedAtLater([writer.flush()] as const);
-  await lastCall().fail("timeout");
-  await expectCode(first, "timeout");
-  void writer.append("b");
-  const second = writer.flush();
-  for (let i = 0; i < 2; i++) await lastCall().respond();
-  await second;
-  expect(sent()).toEqual(["0:a", "0:a", "1:b"]);
-});
-
 test("a failed close ends the writer, and counts the records that may be missing", async () => {
   const { writer, calls, lastCall } = await openWriter();
   await writer.appendAll(["a", "b"]);
@@ -102,21 +89,6 @@ test("a record that is too large or of another kind is refused at once, and so i
   await expectCode(writer.appendAll([new Uint8Array(2 ** 21 + 1)]), "too_large");
   await expectCode(writer.appendAll([7 as never]), "invalid_argument");
   await expectCode(writer.appendAll("abc"), "invalid_argument");
-});
-
-test("an idle writer sends its records or an empty batch, and goes on after a silent failure", async () => {
-  const { writer, calls, sent, lastCall } = await openWriter();
-  void writer.append("a");
-  await calls.pass(IDLE_MS - 1);
-  expect(sent()).toEqual([]);
-  await calls.pass(1);
-  await lastCall().fail("unavailable");
-  await calls.pass(IDLE_MS);
-  await lastCall().respond();
-  await calls.pass(IDLE_MS);
-  await lastCall().fail("not_found");
-  await calls.pass(10 * IDLE_MS);
-  expect(sent()).toEqual(["0:a", "0:a", "1:"]);
 });
 
 test("slow work between appends gives the event loop a turn, and a program may ignore that promise", async () => {

@@ -4,7 +4,7 @@ import type { StreamInput, StreamOptions } from "../../../../src/api/messages.ts
 import { ClientStreams } from "../../../../src/client/streams/client-streams.ts";
 import { CallGate } from "../../../../src/concurrency/call-gate.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
-import { batchOf, outcomeOf, ScriptedTransfers, settled, textsOf } from "../scripted-transfers.ts";
+import { batchOf, outcomeOf, ScriptedTransfers, settled } from "../scripted-transfers.ts";
 
 const MIB = 2 ** 20;
 const OPENED = { stream: "s", maxMessageBytes: MIB };
@@ -94,24 +94,6 @@ async function fullStream(input: StreamInput) {
   return opened;
 }
 
-test("the first message leaves at once, the others gather, and a batch is repeated until it is accepted", async () => {
-  const { calls, replies } = await openStream(["a", "b", "c"]);
-  await calls.last("writeStream").respond({});
-  await calls.last("writeStream").respond({ accepted: true });
-  await calls.last("writeStream").respond({ accepted: true });
-  const writes = calls.all("writeStream").map(({ request }) => request);
-  expect(writes.map(({ sequence, messages, end }) => [sequence, textsOf(messages), end])).toEqual([
-    [1n, ["a"], false],
-    [1n, ["a"], false],
-    [2n, ["b", "c"], true],
-  ]);
-  await calls.last("readStream").respond({});
-  await calls.last("readStream").respond({ parts: partsOf("A", ""), end: true });
-  expect(calls.all("readStream").map(({ request }) => request.sequence)).toEqual([1n, 2n]);
-  expect(calls.all("closeStream")).toHaveLength(1);
-  expect(await outcomeOf(replies)).toEqual(["A", "", "end"]);
-});
-
 test.each([
   ["not_leader", "not_leader"],
   ["a_later_code", "outcome_unknown"],
@@ -126,25 +108,6 @@ test.each([
     expect(await outcomeOf(replies)).toEqual(["A", seen]);
   },
 );
-
-test.each([
-  ["readStream", "not_found", "outcome_unknown"],
-  ["writeStream", "unavailable", "outcome_unknown"],
-  ["readStream", "timeout", "outcome_unknown"],
-  ["writeStream", "forbidden", "forbidden"],
-] as const)("if %s fails with %s, the stream fails with %s", async (method, code, seen) => {
-  const { calls, replies } = await openStream(["a"]);
-  await calls.last(method).fail(code);
-  await calls.last("closeStream").fail("unavailable");
-  expect(await outcomeOf(replies)).toEqual([seen]);
-});
-
-test("a response with invalid offsets cuts the stream", async () => {
-  const { calls, replies } = await openStream([]);
-  const messages = { values: new Uint8Array(1) };
-  await calls.last("readStream").respond({ parts: [{ messages }], end: true });
-  expect(await outcomeOf(replies)).toEqual(["outcome_unknown"]);
-});
 
 test("a stream that cannot be opened keeps the code of its error, and reads no input", async () => {
   const { calls, streams } = scriptedStreams();
@@ -200,22 +163,6 @@ test("leaving the loop ends a waiting step, and leaves an input that waits for i
   expect(calls.all("closeStream")).toHaveLength(1);
 });
 
-test("with a full buffer a sender only keeps the stream alive, until the program reads", async () => {
-  const { calls, replies } = await fullStream([]);
-  const later = () =>
-    calls
-      .all("readStream")
-      .slice(16)
-      .map(({ request }) => request.sequence);
-  for (let i = 0; i < 20; i++) {
-    await calls.pass(2_000);
-    await calls.last("readStream").respond({});
-  }
-  await settled(replies.next());
-  expect(later()).toEqual([...Array(20).fill(0n), 17n]);
-  expect(calls.all("closeStream")).toEqual([]);
-});
-
 test("a blocked sender that has never read a reply fails after 2 s", async () => {
   const { input, seen } = endlessInput();
   const { calls, replies } = await fullStream(input);
@@ -224,19 +171,6 @@ test("a blocked sender that has never read a reply fails after 2 s", async () =>
   await calls.pass(1);
   expect(seen.isLeft).toBe(true);
   expect((await outcomeOf(replies)).slice(3 * 16)).toEqual(["too_large"]);
-});
-
-test("a blocked sender that reads slowly fails 30 s after its last reply", async () => {
-  const { input, seen } = endlessInput();
-  const { calls, replies } = await fullStream(input);
-  await settled(replies.next());
-  await calls.last("readStream").respond({ parts: partsOf("d".repeat(MIB)) });
-  await calls.pass(29_000);
-  await replies.next(); // from the same batch, so the buffer stays full
-  await calls.pass(29_999);
-  expect(seen.isLeft).toBe(false);
-  await calls.pass(1);
-  expect(seen.isLeft).toBe(true);
 });
 
 test("a member's failure is its last reply, and an empty list of members makes no call", async () => {

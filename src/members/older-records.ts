@@ -1,5 +1,5 @@
 // Needed for older releases, which drop the fields that they do not know when they forward a member's record: 0.1.0
-// (3ca1cb9) drops `release`, all up to 0.1.0 (104a0bd9) drop `passive`, all before 0.5.0 drop `lacksProcess`, and
+// (3ca1cb9) drops `release`, all up to 0.1.0 drop `passive`, all before 0.5.0 drop `lacksProcess`, and
 // all before 0.6.0 drop `handlers`.
 import type { MemberRecord } from "./member.ts";
 

@@ -20,7 +20,7 @@ import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 const TIMEOUT_MS = 600_000;
 /** A node reports a missing message within 5 s. */
 const GAP_MS = 6_000;
-/** The clients of 57a2479a share no requests, so they are no controls of the batches. */
+/** The clients of 0.2.0 share no requests, so they are no controls of the batches. */
 const UNBATCHED_RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES) };
 const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
 
@@ -92,7 +92,7 @@ if (LONG) {
 
 for (const driver of Object.keys(RELEASED_DRIVERS)) {
   test.concurrent(
-    `control: ${driver} with the client of 57a2479a loses each race without batches`,
+    `control: ${driver} with the client of 0.2.0 loses each race without batches`,
     async () => {
       for (const race of Object.values(UNBATCHED_RACES)) await expectLoses(commandOf(driver), race);
     },

@@ -31,9 +31,9 @@ export class Release {
   }
 }
 
-/** Has no PostgreSQL, owners of keys or schedules. Its nodes do not report their version. */
+/** Version 0.1.0, the oldest. Has no PostgreSQL, owners of keys or schedules. Its nodes do not report their version. */
 export const RELEASE_3CA1CB9 = new Release("3ca1cb9");
-/** The last one without deletes, expiry, transactions and links. Its nodes report the version 0.1.0. */
+/** Also version 0.1.0, which its nodes report. The last one without deletes, expiry, transactions and links. */
 export const RELEASE_104A0BD9 = new Release("104a0bd9");
 /**
  * Version 0.2.0. The first one with log format 2 and the clients for Python and Go, and the last one without batch

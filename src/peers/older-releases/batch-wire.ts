@@ -3,7 +3,7 @@ import { HedgerowError } from "../../errors.ts";
 import { type TraceHeaders, traceHeaders } from "../../observe/trace-context.ts";
 import { fieldSize, WireWriter } from "../../rpc/message-wire.ts";
 
-// Needed for the older releases up to 0.1.0 (104a0bd9). Decodes BatchRequest and encodes BatchResponse of peer.proto by
+// Needed for the older releases up to 0.1.0. Decodes BatchRequest and encodes BatchResponse of peer.proto by
 // hand. The messages in a batch stay bytes, without an object for each layer. This halves the cost of a batched call.
 // batch-wire.test.ts compares the result with protobuf's own codec.
 

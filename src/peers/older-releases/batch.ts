@@ -1,4 +1,4 @@
-// Needed for the older releases up to 0.1.0 (104a0bd9), which have no links, and send their puts in batches.
+// Needed for the older releases up to 0.1.0, which have no links, and send their puts in batches.
 import type { Message } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../errors.ts";
 import { BatchErrorSchema, PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";

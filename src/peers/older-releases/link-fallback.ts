@@ -1,4 +1,4 @@
-// Needed for the older releases up to 0.1.0 (104a0bd9), which lack the method Link. Calls to their nodes are unary
+// Needed for the older releases up to 0.1.0, which lack the method Link. Calls to their nodes are unary
 // requests, and streams use the method Carry.
 import { HedgerowError } from "../../errors.ts";
 import type { Clock } from "../../runtime/runtime.ts";

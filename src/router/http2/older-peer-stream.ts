@@ -1,4 +1,4 @@
-// Only for an older release: the routers of 104a0bd9 (0.1.0) relay HTTP/2 in this format.
+// Only for an older release: the routers of 0.1.0 relay HTTP/2 in this format.
 import type { Field, Fields } from "./hpack.ts";
 import { KIND, PeerStream } from "./peer-stream.ts";
 import { END, type Part } from "./stream.ts";

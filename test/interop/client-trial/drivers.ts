@@ -19,13 +19,13 @@ export const DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   Go: async () => [await buildGoProgram(GO_DRIVER)],
 };
 
-/** Extracts 57a2479a with one of its `clients`. Returns that client's folder. */
+/** Extracts 0.2.0 with one of its `clients`. Returns that client's folder. */
 async function extractReleased(path: string, folder: string): Promise<string> {
   await RELEASE_57A2479A.extract(join(folder, "release"), path);
   return join(folder, "release", path);
 }
 
-/** Returns the folder of 57a2479a's client for Go. Go's cache needs the same path in each run. */
+/** Returns the folder of 0.2.0's client for Go. Go's cache needs the same path in each run. */
 async function extractReleasedGo(): Promise<string> {
   const client = join(GO_OUTPUT, RELEASE_57A2479A.name);
   if (existsSync(client)) return client;
@@ -45,7 +45,7 @@ const onReleasedPython =
     return ["env", `PYTHONPATH=${sources}`, await installPythonClient(), here(driver)];
   };
 
-/** The drivers for Python and Go with the clients of 57a2479a, which lose each race of races.ts. */
+/** The drivers for Python and Go with the clients of 0.2.0, which lose each race of races.ts. */
 export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   "Python with threads": onReleasedPython("driver_threads.py"),
   "Python with asyncio": onReleasedPython("driver_asyncio.py"),

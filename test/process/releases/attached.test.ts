@@ -189,7 +189,7 @@ describe.each(RELEASES_WITH_BATCHES_TO_RUN)("$name", (release) => {
   );
 
   test(
-    "control: a node of 57a2479a, which knows no grants, releases these shards",
+    "control: a node of 0.2.0, which knows no grants, releases these shards",
     async () => {
       const program = [process.execPath, await RELEASE_57A2479A.extract(await temporaryFolder())];
       const rival = await replaceKilledNode("released", program, CLUSTER_FLAGS);

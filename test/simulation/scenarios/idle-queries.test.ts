@@ -6,7 +6,7 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const MINUTES = 10;
 
-// The counts are from this scenario on the release 91c23cb3. The bound also allows the leader's checks for crashed holders.
+// The counts are from this scenario on the release 0.5.0. The bound also allows the leader's checks for crashed holders.
 test.each([
   { nodes: 1, leaseMs: 5_000, postgres: false, released: 752, factor: 1.05 },
   { nodes: 3, leaseMs: 5_000, postgres: false, released: 991, factor: 1.05 },

@@ -13,7 +13,7 @@ import {
 } from "./commit-statement.ts";
 
 /**
- * The commit on tables without an order, which older releases up to 0.1.0 (104a0bd9) create. It checks its conditions
+ * The commit on tables without an order, which older releases up to 0.1.0 create. It checks its conditions
  * in the statement's snapshot, then changes the rows of `logtable_keys`, which makes the writers of a key wait for each
  * other. It fails with COMMIT_CONFLICT if an expected key was written since the snapshot. Parts without input are left
  * out, since the server would start them anyway.

@@ -33,7 +33,7 @@ export interface BackgroundMigrationOptions {
   readonly closed: AbortSignal;
 }
 
-/** Migrates the tables of the older releases up to 0.1.0 (104a0bd9), or waits until another process has done so. */
+/** Migrates the tables of the older releases up to 0.1.0, or waits until another process has done so. */
 export class BackgroundMigration {
   #isRunning = false;
   #hasWarned = false;

@@ -28,7 +28,7 @@ const SILENT_ATTEMPTS = 6;
 const CLAIM_MICROS = 2_000_000;
 
 /**
- * Adds the order to a log table of the older releases up to 0.1.0 (104a0bd9), without blocking writes. The catalog
+ * Adds the order to a log table of the older releases up to 0.1.0, without blocking writes. The catalog
  * shows the next step, so any process can continue an interrupted migration.
  */
 export class Migration {

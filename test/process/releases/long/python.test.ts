@@ -27,7 +27,7 @@ test("at a node of 104a0bd9 the Python client has that node's calls, and the oth
   await expectPytestToPass(RELEASE_104A0BD9, "not_supported");
 }, 180_000);
 
-test("at a node of dd91c41b the Python client runs actors, and refuses one with a version", async () => {
+test("at a node of 0.6.0 the Python client runs actors, and refuses one with a version", async () => {
   await expectPytestToPass(RELEASE_DD91C41B, "refuses_a_version");
 }, 180_000);
 

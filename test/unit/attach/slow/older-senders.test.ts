@@ -38,7 +38,7 @@ test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
   },
 );
 
-test("a message from a node of 57a2479a reaches the process that owns its key, also after a refusal", async () => {
+test("a message from a node of 0.2.0 reaches the process that owns its key, also after a refusal", async () => {
   const { node, attached, older } = await besideRelease(RELEASE_57A2479A, WITH_SHARDS);
   await until(async () => (await older.shards({})).owners.length === 2);
   let tried = 0;

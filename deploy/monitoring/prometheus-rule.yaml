@@ -250,7 +250,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} are due, but do not ring in time.
+            summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} are due, but do not fire in time.
             description: '"hedgerow alarms --late" lists the keys. Check that their owners run, and have a handler for alarms.'
             runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
         - alert: HedgerowSpillNearlyFull

@@ -190,7 +190,7 @@ function outOfReachError(host: string, { why }: Outage): HedgerowError {
 
 /** Describes records on a node that does not respond. */
 function noResponseFrom(host: string): string {
-  return `they are on ${host}, which does not respond: try again later`;
+  return `they are on ${host}, which does not respond`;
 }
 
 /** The loss of segments whose host no longer has them. */

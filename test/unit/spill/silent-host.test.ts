@@ -59,7 +59,8 @@ test("if the host stays suspended, readers get the range and a hint to retry; la
   expect(first.code).toBe("out_of_reach");
   const { from, to } = first.lost ?? { from: -1, to: -1 };
   expect(first.message).toContain(`records ${from} to ${to - 1} are out of reach`);
-  expect(first.message).toContain(`${HOST}, which does not respond: try again later`);
+  expect(first.message).toContain(`${HOST}, which does not respond`);
+  expect(first.message.match(/again later/g)).toHaveLength(1);
   expect(first.tookMs).toBeWithin(10_000, 13_000);
   const next = await readError(store, clock, to);
   expect([next.code, next.lost?.from]).toEqual(["out_of_reach", to]);

@@ -171,7 +171,8 @@ test.each([
   const store = changedStore({
     log: (log) => ({
       async newest(...call) {
-        if (delayMs > 0) await story.sleep(delayMs);
+        if (delayMs > 0)
+          await new Promise<void>((resolve) => story.cluster.scheduler.after(delayMs, resolve));
         return await log.newest(...call);
       },
     }),

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// PostgreSQL sorts keys by this many characters. Its order of longer keys is unknown to a client.
-const sortedKeyLength = 600
+// Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes.
+const maxResumeKeyBytes = 256
 
 // ActorEntry is one actor of [Actor.List].
 type ActorEntry[T any] struct {
@@ -23,7 +23,7 @@ type ActorEntry[T any] struct {
 //	for each, err := range Subscriptions.List(ctx, cluster) { … }
 //
 // The states are those of one moment, unless the loop outlasts their history, which is kept for a minute. It then
-// continues after its last actor, with newer states.
+// continues after its last actor, with newer states. After a key of over 256 bytes it ends with [ErrExpired] instead.
 //
 // An error is the last item. A state that [ActorHandle.State] cannot read gives that error, which names the key.
 func (a Actor[T]) List(ctx context.Context, client AnyClient) iter.Seq2[ActorEntry[T], error] {
@@ -67,7 +67,7 @@ func (c *Client) listStates(ctx context.Context, prefix string) iter.Seq2[Entry,
 			hasExpired = false
 			for entry, err := range c.List(ctx, prefix) {
 				switch {
-				case errors.Is(err, ErrExpired) && last != start && len(last) < sortedKeyLength:
+				case errors.Is(err, ErrExpired) && last != start && len(last) <= maxResumeKeyBytes:
 					hasExpired = true
 				case err != nil || entry.Key > start:
 					if last = entry.Key; !yield(entry, err) {

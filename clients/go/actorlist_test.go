@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -72,6 +73,28 @@ func TestListYieldsMigratedActorsPageByPageAndNamesAStateThatDoesNotFit(t *testi
 	}
 }
 
+func TestListWhoseSnapshotExpiresAfterALongKeyFails(t *testing.T) {
+	ctx, cluster := begin(t)
+	proxy := newNodeProxy(t, addresses[0])
+	reader := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}, DisableSharedRequests: true})
+	for keyBytes, want := range map[int]string{256: "[3 <nil>]", 257: "[2 hedgerow: reported (expired)]"} {
+		listed := shows
+		listed.Prefix = nameOf(t, keyBytes) + "/"
+		for _, id := range []string{"a", strings.Repeat("b", keyBytes-len(listed.Prefix)), "c"} {
+			must(cluster.Put(ctx, listed.Prefix+id, `{"revenue":1}`))
+		}
+		proxy.set("List", inTurn(pagesOfTwo, reportAsNode(hedgerow.ErrExpired)))
+		var count int
+		var last error
+		for _, last = range listed.List(ctx, reader) {
+			if last == nil {
+				count++
+			}
+		}
+		expect(t, []any{count, last}, want)
+	}
+}
+
 func TestListNeedsAClientAndAPrefix(t *testing.T) {
 	ctx, cluster := begin(t)
 	expectError(t, firstError(shows.List(ctx, nil)), hedgerow.ErrInvalidArgument, "has no client")
@@ -79,7 +102,7 @@ func TestListNeedsAClientAndAPrefix(t *testing.T) {
 	expectError(t, firstError(hedgerow.Actor[show]{}.List(ctx, cluster)), hedgerow.ErrInvalidArgument, "Prefix is empty")
 }
 
-func TestFindStateTellsAnAbsentActorFromOneInItsInitialState(t *testing.T) {
+func TestFindStateDistinguishesAnAbsentActorFromOneInItsInitialState(t *testing.T) {
 	ctx, cluster := begin(t)
 	account := hedgerow.Actor[BankAccount]{Prefix: nameOf(t, 0) + "/", Initial: BankAccount{Balance: 5}}.At(cluster, "ann")
 	expect(t, fmt.Sprint(account.FindState(ctx)), "{5} false <nil>")

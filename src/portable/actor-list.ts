@@ -4,11 +4,15 @@ import type { Cluster } from "../api/cluster.ts";
 import type { LogEntry } from "../api/keys.ts";
 import { HedgerowError } from "../errors.ts";
 import { compareUtf8 } from "../hashing/node.ts";
+import { exceeds } from "../limits.ts";
 import type { Logger } from "../observe/logger.ts";
 import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { stateDecoderOf } from "./actor-handle.ts";
 import { checkedActor } from "./checked-actor.ts";
+
+/** Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes. */
+const MAX_RESUME_KEY_BYTES = 256;
 
 /** Implements `Cluster.listActors`. Checks its arguments at once, and reads nothing before the loop begins. */
 export function listActors<State extends object>(
@@ -48,7 +52,8 @@ async function* entriesUnder(
       }
       return;
     } catch (error) {
-      if (!HedgerowError.is(error, "expired") || last === start) throw error;
+      const canContinue = last !== start && !exceeds(last, MAX_RESUME_KEY_BYTES);
+      if (!HedgerowError.is(error, "expired") || !canContinue) throw error;
     }
   }
 }

@@ -698,6 +698,22 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxAlarmDelay",
     },
     {
+      what: "maximum named alarms of a prefix",
+      count: 16,
+      why: "They share one row, which each step reads, and the node refuses more.",
+      typescript: "alarm-policies.ts MAX_NAMED_ALARMS",
+      python: "named_alarms.py _MAX_NAMED_ALARMS",
+      go: "maxNamedAlarms",
+    },
+    {
+      what: "maximum bytes of a key after which a list of actors continues in a new snapshot",
+      count: 256,
+      why: "PostgreSQL sorts by 600 characters and then by hash, and needs two for an escaped character.",
+      typescript: "actor-list.ts MAX_RESUME_KEY_BYTES",
+      python: "listing.py _MAX_RESUME_KEY_BYTES",
+      go: "maxResumeKeyBytes",
+    },
+    {
       what: "maximum characters of a rejection's text",
       count: 500,
       why: "The node passes on no more, as of a handler's error.",

@@ -9,6 +9,8 @@ from recording_proxy import Forward, Request, Response, error_response, recordin
 from shop import OldTill, Show, Till
 
 import hedgerow
+from hedgerow._actors.declaration import declaration_of
+from hedgerow._actors.listing import listed_actors
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 
 
@@ -96,3 +98,20 @@ def test_after_an_expired_snapshot_a_list_continues_unless_it_cannot_advance(own
             expirations = 1000
             with raises("expired"):
                 read_ids(proxy.url, is_async)
+
+
+def test_after_an_expired_snapshot_a_list_continues_after_a_key_of_256_bytes_but_not_after_a_longer_one() -> None:
+    def ids_after(first_id: str) -> list[str]:
+        entries = [pb.Entry(key=f"shows/{id}", value="{}") for id in (first_id, "ü")]
+        pages = [pb.ListResponse(entries=entries[:1], next_page_token="next"), pb.ListResponse(entries=entries)]
+
+        def read(request: pb.ListRequest) -> pb.ListResponse:
+            if request.page_token:
+                raise hedgerow.HedgerowError("expired", "scripted")
+            return pages.pop(0)
+
+        return [id for id, _ in listed_actors(declaration_of(Show), read)]
+
+    assert ids_after("ä" * 125) == ["ä" * 125, "ü"]
+    with raises("expired"):
+        ids_after("ä" * 125 + "a")

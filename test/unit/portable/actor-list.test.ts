@@ -48,6 +48,12 @@ test("a list fails if a snapshot expires before it has given a new key", async (
   expect(await failureOf(Array.fromAsync(actors))).toMatchObject({ code: "expired" });
 });
 
+test("a list whose snapshot expires continues after a key of 256 bytes, but fails after a longer one", async () => {
+  const listAfter = (id: string) => Array.fromAsync(listOver([[id], "expired", [id, "ü"]]));
+  expect(await listAfter("ä".repeat(127))).toHaveLength(2);
+  expect(await failureOf(listAfter(`${"ä".repeat(127)}a`))).toMatchObject({ code: "expired" });
+});
+
 test("wrong arguments of a list are refused before its loop", () => {
   const cluster = { scan: () => expect.unreachable() };
   expect(() => listActors(cluster, silentLogger, "c/" as never)).toThrow(

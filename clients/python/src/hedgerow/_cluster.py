@@ -630,8 +630,8 @@ class Cluster:
         """Yields the id and state of each stored actor of a class once, in the order of the keys. It runs no step.
 
         It reads a page when the loop needs it, and `timeout` applies to each page. All pages are of one moment, but a
-        loop that takes over a minute may continue at a later one. A state that does not fit ends the loop with the
-        error of `ActorHandle.state`, which names the key.
+        loop that takes over a minute may continue at a later one. After a key of over 256 bytes it raises `expired`
+        instead. A state that does not fit ends the loop with the error of `ActorHandle.state`, which names the key.
 
         Example:
             for id, auction in cluster.list_actors(Auction):

@@ -9,6 +9,9 @@ from .._transport.pages import async_pages, pages
 from .declaration import ActorDeclaration
 from .decorators import Actor
 
+_MAX_RESUME_KEY_BYTES = 256
+"""Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes."""
+
 
 class ListedActor(NamedTuple, Generic[Actor]):
     """One actor of `list_actors`."""
@@ -28,9 +31,9 @@ class _Listing:
         self._start_after = actor.prefix
 
     @property
-    def has_advanced(self) -> bool:
-        """Whether this snapshot had a further actor. If not, the next one would expire too."""
-        return self._last_key != self._start_after
+    def can_continue(self) -> bool:
+        """If this snapshot had no further actor, the next one would expire too."""
+        return self._last_key != self._start_after and len(self._last_key.encode()) <= _MAX_RESUME_KEY_BYTES
 
     def start_snapshot(self) -> pb.ListRequest:
         self._start_after = self._last_key
@@ -53,7 +56,7 @@ def listed_actors(
                 yield from listing.actors_of(page)
             return
         except ExpiredError:
-            if not listing.has_advanced:
+            if not listing.can_continue:
                 raise
 
 
@@ -68,5 +71,5 @@ async def async_listed_actors(
                     yield each
             return
         except ExpiredError:
-            if not listing.has_advanced:
+            if not listing.can_continue:
                 raise

@@ -150,22 +150,24 @@ export class MemoryKey {
   #commit(outcome: StepOutcome): void {
     this.stored = outcome.delete ? null : (outcome.state ?? this.stored);
     if (outcome.delete) this.#alarms.clear();
-    this.#changeAlarm(PLAIN, outcome);
-    for (const change of outcome.namedAlarms ?? []) this.#changeAlarm(change.name, change);
+    const now = this.options.clock.nowMs(); // read once, or equal delays could give different times
+    this.#changeAlarm(PLAIN, outcome, now);
+    for (const change of outcome.namedAlarms ?? []) this.#changeAlarm(change.name, change, now);
   }
 
-  /** As on a node, a due time keeps the count of a named alarm's attempts. */
-  #changeAlarm(name: string, { alarmInMs: inMs, alarmAtMs, cancelAlarm }: AlarmChange): void {
+  /** As on a node, a past time becomes the present, and a due time keeps the count of a named alarm's attempts. */
+  #changeAlarm(name: string, change: AlarmChange, now: number): void {
+    const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
     const { clock } = this.options;
     if (cancelAlarm) this.#alarms.delete(name);
     if (inMs === undefined) return;
-    const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
+    const at = Math.ceil(Math.max(now, alarmAtMs ?? now + inMs));
     const attempts = name !== PLAIN && inMs === 0 ? (this.alarmOf(name)?.attempts ?? 0) : 0;
     this.#alarms.set(name, {
       name,
       inMs,
       at,
-      shownAt: alarmAtMs ?? clock.shownMs() + inMs,
+      shownAt: alarmAtMs === undefined ? clock.shownMs() + inMs : at,
       attempts,
     });
   }

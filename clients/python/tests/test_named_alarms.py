@@ -116,6 +116,12 @@ def test_offline_the_due_alarms_precede_a_call_by_time_and_then_name(
     assert subscription.find_state() == Subscription(order)
 
 
+def test_offline_a_past_time_becomes_the_present() -> None:
+    subscription = OfflineActor(Subscription, time=NOON)
+    subscription.call(Subscription.start, HOUR, -HOUR, HOUR)
+    assert subscription.alarm_time_of(Subscription.remind) == NOON
+
+
 def test_offline_a_failed_alarm_stays_pending_and_a_due_time_keeps_its_attempts() -> None:
     subscription = OfflineActor(Subscription, state=Subscription(declines=2), time=NOON)
     subscription.call(Subscription.start, 10, 20, 30)

@@ -63,6 +63,30 @@ test("a call first fires a due alarm, and never gets its error", async () => {
   expect([await timer.call.read(), await timer.call.read(), attempts]).toEqual([0, 1, [1, 2]]);
 });
 
+test("past times become the present, so their alarms fire by name", async () => {
+  const Late = actor({
+    prefix: "late/",
+    initial: { fired: "" },
+    methods: {
+      start: method((_, step) => {
+        step.setAlarmAt(after(-2), "b");
+        step.setAlarmAt(after(-1), "a");
+      }),
+    },
+    alarms: {
+      a(state, step) {
+        state.fired = `a, before b at ${step.alarmTimeOf("b")?.toISOString()}`;
+      },
+      b() {},
+    },
+  });
+  const late = offlineActor(Late, { time: NOON });
+  await late.call.start();
+  expect([late.alarmTimeOf("a"), late.alarmTimeOf("b")]).toEqual([NOON, NOON]);
+  await late.ringAlarm();
+  expect(late.state.fired).toBe(`a, before b at ${NOON.toISOString()}`);
+});
+
 test("a stored value tests migrate, and a given state has the current version", async () => {
   const Show = actor({
     prefix: "shows/",

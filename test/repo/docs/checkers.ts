@@ -32,9 +32,12 @@ const WITHOUT_ANNOTATIONS =
 /** Stays between runs: mypy then checks only what has changed. */
 const MYPY_CACHE = join(ROOT, "node_modules/.cache/manual-mypy");
 
+/** Requiring the examples pins the versions of their dependencies. */
 const GO_MODULE = `module example.com/manual
 
 go 1.24.0
+
+require examples v0.0.0
 
 replace hedgerow => ${JSON.stringify(join(ROOT, "clients/go"))}
 

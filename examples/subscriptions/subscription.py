@@ -56,7 +56,7 @@ class Subscription:
     async def suspend(self, step: Step) -> None:
         self.set_status(step, "suspended")  # until a retry of the charge succeeds
 
-    @hedgerow.alarm(attempts=100)  # about a day
+    @hedgerow.alarm(attempts=150)  # about a day
     async def reward(self, step: Step) -> None:
         referrer = step.node.actor(Subscription, self.referrer)
         await referrer.with_id(step.key, ttl=MONTH).call(Subscription.add_free_month)

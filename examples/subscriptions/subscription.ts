@@ -59,7 +59,7 @@ const Subscription = actor({
       setStatus(subscription, step, "suspended"); // until a retry of the charge succeeds
     },
     reward: {
-      attempts: 100, // about a day
+      attempts: 150, // about a day
       // The annotation lets the actor refer to itself.
       async run(subscription, step): Promise<void> {
         const referrer = step.node.actor(Subscription, subscription.referrer);

@@ -44,7 +44,7 @@ var Handlers = hedgerow.ActorHandlers[Subscription]{
 		Renew.Handle((*Subscription).renew),
 		Charge.Handle((*Subscription).charge, hedgerow.AlarmPolicy{LongestPause: time.Hour}),
 		Suspend.Handle((*Subscription).suspend),
-		Reward.Handle((*Subscription).reward, hedgerow.AlarmPolicy{Attempts: 100}), // about a day
+		Reward.Handle((*Subscription).reward, hedgerow.AlarmPolicy{Attempts: 150}), // about a day
 		SaveRow.Handle((*Subscription).saveRow),
 	},
 }

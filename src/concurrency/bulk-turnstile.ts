@@ -8,6 +8,7 @@ const CALL_BYTES = 64 * 1024;
 /**
  * Lets only a few bulk calls respond in each turn of the event loop. A client sends its next batch after a response, and
  * a turn reads all requests that have arrived. Without this limit, a hundred busy streams make each turn last 100 ms.
+ * The step of a message passes a turnstile too, before it begins, if message and state exceed 16 KiB.
  */
 export class BulkTurnstile {
   #passedBytes = 0;

@@ -61,7 +61,7 @@ func TestCallsWithAnID(t *testing.T) {
 	attach(t, serviceProxy.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{handlers}})
 	cluster := connect(t, hedgerow.Config{Addresses: urls})
 
-	t.Run("a repeated call gets the first result, even after a delete", func(t *testing.T) {
+	t.Run("a retry gets the first result, even after a delete", func(t *testing.T) {
 		ann := BankAccounts.At(cluster, "ann")
 		first := ann.WithID("1")
 		expect(t, []int{must(Deposit.Call(ctx, first, 5)), must(Deposit.Call(ctx, ann, 5)), must(Deposit.Call(ctx, first, 5))}, "[5 10 5]")
@@ -71,7 +71,7 @@ func TestCallsWithAnID(t *testing.T) {
 		reply := must(cluster.SendToOwnerOnce(ctx, ann.Key(), "1", []byte(`{"method":"deposit","args":[5]}`)))
 		expect(t, []any{string(reply), must(first.State(ctx))}, "[5 {0}]")
 	})
-	t.Run("a repeated call gets the first rejection", func(t *testing.T) {
+	t.Run("a retry gets the first rejection", func(t *testing.T) {
 		eve := BankAccounts.At(cluster, "eve")
 		expect(t, rejectionOf(Pay.Call(ctx, eve.WithID("1"), "bob", 1)).Code, "no_funds")
 		must(Deposit.Call(ctx, eve, 5))

@@ -136,12 +136,14 @@ const RESTORES = "test/repo/docs/restore.test.ts";
 const STATE_TRIAL = inFolder(
   "interop",
   "state-{trial,controls,neighbors}",
+  "ledger-trial",
   "late-bids",
   "migration",
 );
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const DELETED_ACTORS = "test/process/long/deleted-actors.test.ts";
+const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const EXTENDED_ONLY: readonly string[] = [
@@ -166,6 +168,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAILOVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
+  FAILING_ALARMS,
   DELETED_ACTORS,
   BULK_TRIALS,
   SPILL_STOPS,
@@ -431,6 +434,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   "client-times": {
     files: [
       ...ATTACH_TIMES,
+      FAILING_ALARMS,
       ...inFolder("interop", "{client,attach,update,watch}-trial", "client-races"),
       ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
     ],

@@ -2891,6 +2891,7 @@ function rank(unit) {
 }
 
 // src/portable/actor-list.ts
+var MAX_RESUME_KEY_BYTES = 256;
 function listActors(cluster, logger, declaration, options) {
   const actor = checkedActor("listActors", declaration);
   checkArguments("listActors", {}, options, OPTIONS_OF.call);
@@ -2915,7 +2916,8 @@ async function* entriesUnder(cluster, prefix, options) {
       }
       return;
     } catch (error) {
-      if (!HedgerowError.is(error, "expired") || last === start)
+      const canContinue = last !== start && !exceeds(last, MAX_RESUME_KEY_BYTES);
+      if (!HedgerowError.is(error, "expired") || !canContinue)
         throw error;
     }
   }

@@ -1146,7 +1146,8 @@ interface Cluster extends AsyncDisposable {
     /**
      * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
      * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
-     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one.
+     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one. After a key
+     * of over 256 bytes it throws `expired` instead.
      *
      * @example
      * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);

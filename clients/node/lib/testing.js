@@ -1746,23 +1746,25 @@ class MemoryKey {
     this.stored = outcome.delete ? null : outcome.state ?? this.stored;
     if (outcome.delete)
       this.#alarms.clear();
-    this.#changeAlarm(PLAIN, outcome);
+    const now = this.options.clock.nowMs();
+    this.#changeAlarm(PLAIN, outcome, now);
     for (const change of outcome.namedAlarms ?? [])
-      this.#changeAlarm(change.name, change);
+      this.#changeAlarm(change.name, change, now);
   }
-  #changeAlarm(name, { alarmInMs: inMs, alarmAtMs, cancelAlarm }) {
+  #changeAlarm(name, change, now) {
+    const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
     const { clock } = this.options;
     if (cancelAlarm)
       this.#alarms.delete(name);
     if (inMs === undefined)
       return;
-    const at = alarmAtMs ?? Math.ceil(clock.nowMs() + inMs);
+    const at = Math.ceil(Math.max(now, alarmAtMs ?? now + inMs));
     const attempts = name !== PLAIN && inMs === 0 ? this.alarmOf(name)?.attempts ?? 0 : 0;
     this.#alarms.set(name, {
       name,
       inMs,
       at,
-      shownAt: alarmAtMs ?? clock.shownMs() + inMs,
+      shownAt: alarmAtMs === undefined ? clock.shownMs() + inMs : at,
       attempts
     });
   }

@@ -111,6 +111,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "portable/faithful-json.ts": "steps.test.ts",
   "portable/state-json.ts": "steps.test.ts",
   "sidecar/step-json.ts": "steps.test.ts",
+  "states/call-records.ts": "finds the first line of a reply, and leaves any other reply whole",
+  "states/canonical-json.ts": "canonical-json.test.ts",
   "store/postgres/connection/address.ts": "flags.test.ts",
   "store/postgres/connection/parameters.ts": "flags.test.ts",
   "store/postgres/keys/prefix-reader.ts": "finds the last ASCII character of a prefix",

@@ -65,7 +65,7 @@ test("a repetition gets the first reply without a step, also at once, at the nex
   ]);
 });
 
-test("an id belongs to its key, and with other bytes it is a conflict", () => {
+test("an id belongs to its key, and with another message it is a conflict", () => {
   const story = new IdStory();
   story.call("move", { id: "a" });
   expect(story.call("move move", { id: "a" }, "games/8")).toBe("2");

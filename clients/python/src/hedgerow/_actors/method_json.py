@@ -37,7 +37,7 @@ class MethodJson:
     def encode_call(self, args: Sequence[object], kwargs: Mapping[str, object], *, is_stable: bool = False) -> str:
         """Omits the last arguments that the sender has not given, so the owner's defaults apply. Raises TypeError.
 
-        A call with an id must be stable: the node compares its bytes with those of a retry from another process.
+        A call with an id must be stable: the node compares its lists with those of a retry from another process.
         """
         if kwargs or not self._min_count <= len(args) <= self._max_positional:
             args = self._bind(args, kwargs)

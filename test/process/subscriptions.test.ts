@@ -61,6 +61,22 @@ test("the library, the client and the command share ids, and an export keeps the
     "5\n",
   ]);
   expect(await failureOf(sub.with({ id: "event-1" }).pay(6))).toMatchObject({ code: "conflict" });
+  const spaced = '{ "args": [5.0], "method": "pay" }';
+  expect((await from.run(send.with(1, spaced))).stdout).toBe("5\n");
+  const misspelled = { id: undefined as never };
+  for (const cluster of [from.node, client]) {
+    expect(() => cluster.actor(Subscription, "ann").with(misspelled)).toThrow("id is undefined");
+    expect(await failureOf(cluster.sendToOwner("subs/ann", PAY, misspelled))).toMatchObject({
+      code: "invalid_argument",
+    });
+  }
+  const tiny = { key: "subs/ann", id: "event-2", idTtl: "0.000003600s" };
+  const refused = await fetch(`${from.node.httpUrl}/hedgerow.v1.HedgerowService/SendToOwnerOnce`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(tiny),
+  });
+  expect(await refused.text()).toContain("ttl 0.0036 ms");
   expect((await from.run(["send", PAY, "--id", "event-1"])).code).toBe(2);
   await from.run(["send", PAY, "--key", "subs/bob", "--id", "event-1", "--id-ttl", "1m"]);
   const ttls = (await client.list({ prefix: "__calls/" })).entries.map(({ ttlMs }) => ttlMs);

@@ -1,5 +1,6 @@
 import {
   checkArguments,
+  checkOwnerCall,
   checkRemoval,
   checkTransaction,
   checkWatch,
@@ -135,7 +136,7 @@ export class RemoteCluster implements ConnectedClient {
 
   readonly sendToOwner: Cluster["sendToOwner"] = (key, data, options) =>
     this.call(() => {
-      checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.sendToOwner);
+      checkOwnerCall("sendToOwner", { key, data }, options);
       return this.parts.messages.sendToOwner(key, data, options);
     });
 

@@ -4,8 +4,7 @@ import {
   type DescService,
   type MessageInitShape,
 } from "@bufbuild/protobuf";
-import { durationMs } from "@bufbuild/protobuf/wkt";
-import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import {
   ConnectError,
   type ConnectRouter,
@@ -183,7 +182,7 @@ export function createClientApi(
       sendToOwnerOnce,
       async ({ key, data, callers, id, idTtl }, { timeoutMs, signal, headers }) => ({
         data: await withPassedCallers(callers, headers, () =>
-          node.sendToOwner(key, data, { timeoutMs, signal, id, idTtl: idTtl && durationMs(idTtl) }),
+          node.sendToOwner(key, data, { timeoutMs, signal, id, idTtl: idTtl && exactMs(idTtl) }),
         ),
       }),
     ),
@@ -378,4 +377,9 @@ function statusResponse(
     ...(attach && { attach }),
     handlerGaps,
   };
+}
+
+/** Milliseconds. A tiny duration is not rounded to 0, so its refusal shows the wrong unit. */
+function exactMs(duration: Duration): number {
+  return durationMs(duration) || duration.nanos / 1e6;
 }

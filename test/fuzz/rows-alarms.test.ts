@@ -17,12 +17,13 @@ test("any value of an alarm's key is an alarm with a time, or a failed one with 
   });
 });
 
-test("any value of the row of named alarms has at least one name, with a time or an error", async () => {
+test("any value of the row of named alarms has names with a time or an error, unless it is an empty object", async () => {
   const value = '{"charge":{"at":1700000000000,"attempts":2,"error":"declined"},"renew":{"at":1}}';
   expect(formatNamedAlarms(parseNamedAlarms(value))).toBe(value);
   await rounds(1_000, (prng) => {
-    const alarms = parseNamedAlarms(prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, value));
-    expect(alarms.size).toBeGreaterThan(0);
+    const stored = prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, value);
+    const alarms = parseNamedAlarms(stored);
+    expect(alarms.size === 0).toBe(/^\s*\{\s*\}\s*$/.test(stored));
     for (const [name, { at, error }] of alarms) {
       expect(name).not.toBe("");
       expect(at ?? error).toBeDefined();

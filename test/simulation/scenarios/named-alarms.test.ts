@@ -204,7 +204,7 @@ test("an alarm is shown from its second failure, counts as failed after ten, goe
   story.service.failing.add("charge").add("plain");
   story.send(`charge:0 plain:0 renew:${5 * HOUR_MS}`);
   story.pass(900);
-  expect([story.list({ retrying: true }).alarms, story.retry()]).toEqual([[], 0]);
+  expect(story.list({ retrying: true }).alarms).toEqual([]);
   story.pass(900);
   const shown = { key: KEY, phase: "pending", retrying: true, attempts: 2 };
   expect(story.list({ retrying: true }).alarms).toMatchObject([
@@ -224,6 +224,29 @@ test("an alarm is shown from its second failure, counts as failed after ten, goe
   expect(story.retry()).toBe(2);
   story.pass(500);
   expect([story.alarm, Object.keys(story.named ?? {})]).toEqual([null, ["renew"]]);
+});
+
+test("a retry ends the pause after a first failure, and fires no alarm that has not failed", () => {
+  const story = new NamesStory({ charge: { firstPauseMs: 600_000 }, renew: {} }, ONE_NODE);
+  story.service.failing.add("charge");
+  story.send(`charge:0 renew:${HOUR_MS}`);
+  story.pass(2_000);
+  story.service.failing.clear();
+  expect(story.retry()).toBe(1);
+  story.pass(500);
+  expect(story.service.steps).toEqual(["message", "charge", "charge"]);
+});
+
+test("a row from which an operator has removed the last name has no alarm, and takes new ones", () => {
+  const story = new NamesStory(undefined, ONE_NODE);
+  story.send("charge:5000");
+  story.put("{}", ROW);
+  story.pass(6_000);
+  expect([story.list({}).alarms, story.retry()]).toEqual([[], 0]);
+  expect(story.counts).toMatchObject({ pending: 0, failed: 0 });
+  story.send("renew:100");
+  story.pass(1_000);
+  expect([story.service.steps, story.named]).toEqual([["message", "message", "renew"], null]);
 });
 
 test("a retry of the alarm without a name waits for the step of a name that runs, and does not discard it", () => {
@@ -354,6 +377,7 @@ test("a name without a handler is kept and shown, blocks nothing, and fires once
       error: expect.stringContaining("no alarm of this name"),
     },
   ]);
+  expect(story.counts).toMatchObject({ retrying: 1, failed: 0 });
   story.value(second.close());
   story.attach({ charge: {} });
   story.untilCount("charge", 1, 60_000);

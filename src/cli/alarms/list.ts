@@ -20,7 +20,7 @@ import {
   alarmPhaseName,
   lateCauseLines,
 } from "./alarm-output.ts";
-import { checkAlarmPrefix } from "./check-alarm-prefix.ts";
+import { checkAlarmPrefix, readAlarmPrefixes } from "./check-alarm-prefix.ts";
 
 /** The largest page that a node returns. */
 const PAGE_ALARMS = 1_000;
@@ -53,7 +53,7 @@ export default command({
   run: (context, { prefix, json, ...config }) =>
     withBulkClient(context, config, async (client) => {
       const { stdout, stderr } = context;
-      const { prefixes } = await client.statePrefixes({});
+      const prefixes = await readAlarmPrefixes(client);
       checkAlarmPrefix(prefix, prefixes);
       const counts =
         prefixes.length === 0

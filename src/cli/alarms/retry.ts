@@ -3,7 +3,7 @@ import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
-import { checkAlarmPrefix } from "./check-alarm-prefix.ts";
+import { checkAlarmPrefix, readAlarmPrefixes } from "./check-alarm-prefix.ts";
 
 export default command({
   operands: { PREFIX: "a state prefix, or any beginning of the keys" },
@@ -13,7 +13,7 @@ export default command({
     if (prefix === "") throw usageError('PREFIX is empty: give one that "hedgerow alarms" lists');
     let retried = 0;
     await withBulkClient(context, config, async (client) => {
-      checkAlarmPrefix(prefix, (await client.statePrefixes({})).prefixes);
+      checkAlarmPrefix(prefix, await readAlarmPrefixes(client));
       let after = "";
       do {
         const page = await client.retryAlarms({ prefix, after });

@@ -4,7 +4,9 @@ import { Code, ConnectError, createConnectRouter, type ServiceImpl } from "@conn
 import { createFetchHandler } from "@connectrpc/connect/protocol";
 import { checkAlarms } from "../../../src/cli/doctor/alarms.ts";
 import { createClient } from "../../../src/client/client.ts";
+import { HedgerowError } from "../../../src/errors.ts";
 import { AlarmPhase, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { toConnectError } from "../../../src/rpc/errors.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 
@@ -63,6 +65,19 @@ test.each([["retry"], ["--prefix"]])(
   },
 );
 
+test.each([[[]], [["retry", "orders/"]]])(
+  "alarms %j names alarms in a scope's refusal",
+  async (words) => {
+    const statePrefixes = (): never => {
+      throw toConnectError(
+        new HedgerowError("forbidden", "the scope a may not call StatePrefixes: use another"),
+      );
+    };
+    const { stderr } = await alarms(words, { statePrefixes });
+    expect(stderr).toContain("the scope a may not list or retry alarms: use another");
+  },
+);
+
 test("without the leader's counts the alarms are still listed, and the command fails", async () => {
   const { code, stdout, stderr } = await alarms(["--json"], { alarmCounts: refuse });
   expect(JSON.parse(stdout)).toMatchObject({ prefixes: null, alarms: [{}, {}] });
@@ -101,6 +116,17 @@ test("doctor names a leader and owners that are too old to ring, but no passive 
     "FAIL the leader a:1 has a release before 0.6.0, so no alarm fires: update that node",
     "FAIL alarms wait while a release before 0.6.0 owns their keys, as at b:1: finish the update",
   ]);
+});
+
+test("doctor warns of an alarm whose name the service no longer declares", async () => {
+  const error = "the service has no alarm of this name";
+  const found = await findings([], {
+    alarmCounts: () => ({ prefixes: [{ prefix: "orders/", pending: 1, retrying: 1 }] }),
+    alarms: () => ({ alarms: [{ key: "orders/1", name: "old", retrying: true, time: {}, error }] }),
+  });
+  expect(found.at(-1)).toMatch(
+    /^ok warning: 1 retrying under orders\/.*"old".*no alarm of this name/,
+  );
 });
 
 test("doctor says nothing of alarms without state prefixes, or at an older node", async () => {

@@ -213,6 +213,7 @@ def actor_with(**functions: object) -> object:
     [
         (lambda: hedgerow.alarm(attempts=0), "attempts is 0: pass 1 to 2147483647"),
         (lambda: hedgerow.alarm(attempts=True), "attempts is bool"),
+        (lambda: hedgerow.alarm(attempts=1.5), "is float, not int: pass an int"),  # type: ignore[call-overload]
         (lambda: hedgerow.alarm(first_pause=0), "first_pause is 0 seconds"),
         (lambda: hedgerow.alarm(timeout=timedelta(days=25)), "timeout is 2160000.0 seconds"),
         (lambda: hedgerow.alarm(first_pause=2, longest_pause=1), "first_pause exceeds longest_pause"),

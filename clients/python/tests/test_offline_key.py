@@ -137,7 +137,7 @@ def test_a_failed_alarm_stays_for_its_next_attempt() -> None:
 
 
 def test_a_step_has_only_the_given_node_and_a_rejection_from_there_is_a_failure() -> None:
-    with pytest.raises(hedgerow.HandlerFailedError, match="pass a mock as node"):
+    with pytest.raises(hedgerow.HandlerFailedError, match=r"offline actor or key .* pass a mock as node"):
         OfflineKey(TALLIES).send("forward")
     node = Mock(send_to_owner=Mock(side_effect=hedgerow.HedgerowError("rejected", "elsewhere")))
     with pytest.raises(hedgerow.HandlerFailedError, match="elsewhere"):

@@ -14,7 +14,8 @@ _MAX_SECONDS = 3650 * 86_400
 def check_type(kind: type, **arguments: object) -> None:
     for name, value in arguments.items():
         if not isinstance(value, kind) or (kind is int and isinstance(value, bool)):
-            fix = "convert it, as with json.dumps() or decode()" if name == "value" else f"pass a {kind.__name__}"
+            wanted = "an int" if kind is int else f"a {kind.__name__}"
+            fix = "convert it, as with json.dumps() or decode()" if name == "value" else f"pass {wanted}"
             raise TypeError(f"{name} is {type(value).__name__}, not {kind.__name__}: {fix}")
 
 

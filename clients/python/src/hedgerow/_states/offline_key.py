@@ -242,5 +242,5 @@ class OfflineKey(Generic[State, Event]):
 
     def _get_node(self) -> object:
         if self._node is None:
-            raise RuntimeError("an OfflineKey has no step.node: pass a mock as node, or use start_node")
+            raise RuntimeError("an offline actor or key has no step.node: pass a mock as node, or use start_node")
         return self._node

@@ -164,7 +164,7 @@ class HedgerowService(Protocol):
         `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
         If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
 
-        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
         - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
@@ -1942,7 +1942,7 @@ class HedgerowServiceClient(ConnectClient):
         `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
         If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
 
-        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
         - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
@@ -3742,7 +3742,7 @@ class HedgerowServiceSync(Protocol):
         `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
         If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
 
-        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
         - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
@@ -5518,7 +5518,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
         If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
 
-        - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+        - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
         - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.

@@ -678,6 +678,11 @@ function checkArguments(method, given, options, known = []) {
       checkKind(method, name, value);
   }
 }
+function checkOwnerCall(method, given, options) {
+  checkArguments(method, given, options, OPTIONS_OF.sendToOwner);
+  if (options !== undefined && "id" in options && options.id === undefined)
+    throw usageError(`${method}: id is undefined: give a string, or omit it for a call without an id`);
+}
 function checkTransaction(transaction, options) {
   const method = "transaction";
   checkArguments(method, { transaction }, options, TRANSACTION);
@@ -3052,7 +3057,7 @@ function actorHandle(cluster, { clock, logger }, declaration, id) {
   const own = {
     key,
     with(options) {
-      checkArguments("with", {}, options, OPTIONS_OF.sendToOwner);
+      checkOwnerCall("with", {}, options);
       return callsWith(options);
     },
     async state(options) {
@@ -11729,7 +11734,7 @@ class RemoteCluster {
     return this.parts.messages.send(data, options);
   });
   sendToOwner = (key, data, options) => this.call(() => {
-    checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.sendToOwner);
+    checkOwnerCall("sendToOwner", { key, data }, options);
     return this.parts.messages.sendToOwner(key, data, options);
   });
   actor = (declaration, id) => actorHandle(this, { clock: this.parts.runtime.clock, logger: this.parts.logger }, declaration, id);

@@ -274,9 +274,10 @@ interface StreamContext {
 interface SendToOwnerOptions extends CallOptions {
     /**
      * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
-     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later.
+     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later. An id that is
+     * given as undefined is refused.
      */
-    readonly id?: string | undefined;
+    readonly id?: string;
     /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
     readonly idTtl?: string | number | undefined;
 }
@@ -8435,7 +8436,7 @@ declare const HedgerowService: GenService<{
      * `stopped`, or without a response. The call may have killed a process, and each further attempt would kill the next.
      * If that retry ends with neither a reply nor a recorded rejection, the outcome stays unknown.
      *
-     * - `conflict`: the id belongs to a call with other bytes. Repeat the same call, or give a new id.
+     * - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
      * - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
      * - `invalid_argument`: the key is under no state prefix.
      * - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.

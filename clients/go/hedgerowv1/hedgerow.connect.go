@@ -513,7 +513,7 @@ type HedgerowServiceClient interface {
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+	// Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)
@@ -2070,7 +2070,7 @@ type HedgerowServiceHandler interface {
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsResponse, error)
 	// Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 	//
-	// An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+	// Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
 	RetryAlarms(context.Context, *RetryAlarmsRequest) (*RetryAlarmsResponse, error)
 	// Lists the schedules of the cluster, each with its next time and its last 10 runs.
 	Schedules(context.Context, *SchedulesRequest) (*SchedulesResponse, error)

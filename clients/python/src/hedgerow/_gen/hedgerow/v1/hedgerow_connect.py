@@ -511,7 +511,7 @@ class HedgerowService(Protocol):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+        Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2867,7 +2867,7 @@ class HedgerowServiceClient(ConnectClient):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+        Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
         """
         return await self.execute_unary(
             request=request,
@@ -4089,7 +4089,7 @@ class HedgerowServiceSync(Protocol):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+        Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -6443,7 +6443,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         """
         Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
 
-        An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+        Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
         """
         return self.execute_unary(
             request=request,

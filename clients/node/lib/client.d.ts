@@ -8919,7 +8919,7 @@ declare const HedgerowService: GenService<{
     /**
      * Makes the failed and the retrying alarms of one page due at once. The failed ones get new attempts. Safe to repeat.
      *
-     * An alarm that changes during the call is skipped. So are a key's alarms while the handler of one of them runs.
+     * Skips a key's alarms if they keep changing during the call, or the handler of one of them runs for over a second.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RetryAlarms
      */

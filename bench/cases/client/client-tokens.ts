@@ -23,7 +23,7 @@ import { startAtFollower } from "./client-follower.ts";
 const FULL = "full token";
 const SCOPED = "scope of 100 entries";
 const TOKEN = "a-token-for-benchmarks-0123456789";
-/** Prefixes of 30 lengths, since a check takes a lookup for each. The prefix of the drivers' names is the last entry. */
+/** Prefixes of 30 lengths, since a check tries each. The prefix of the drivers' names is the last entry. */
 const RIGHTS = Array.from({ length: 99 }, (_, i) => `rw:${"s".repeat(3 + (i % 30))}${i}/*`);
 const FULL_LINE = `rw ${TOKEN}`;
 const SCOPED_LINE = `scope bench ${TOKEN} ${RIGHTS.join(" ")} rw:name/*`;

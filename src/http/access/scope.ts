@@ -42,7 +42,7 @@ export function parseEntry(word: string): ScopeEntry | string {
   return { permission: access.toLowerCase() === "rw" ? "write" : "read", text, isPrefix };
 }
 
-/** The names that a token may use. Entries only add rights. A check takes one lookup for each length of a prefix. */
+/** The names that a token may use. Entries only add rights. A check takes at most one lookup for each separator in the name. */
 export class Scope {
   readonly name: string;
   /** Whether the scope may write any name. */
@@ -73,6 +73,8 @@ export class Scope {
   /** Whether the scope covers all names that begin with `prefix`. An entry with an exact name never does. */
   coversPrefix(needed: Permission, prefix: string): boolean {
     for (const length of this.#prefixLengths) {
+      const last = prefix[length - 1];
+      if (last !== "/" && last !== ":") continue;
       if (includes(this.#prefixes.get(prefix.slice(0, length)), needed)) return true;
     }
     return false;

@@ -15,17 +15,22 @@ export class BatchMeter implements BodyMeter {
     this.#pool = memory.batches;
   }
 
+  /** Bodies without a declared length grow side by side, so each further chunk may be refused. */
   countBody(length: number): void {
     if (this.#isReleased || length <= SMALL_TRANSFER_BYTES || COPIES * length <= this.#bytes)
       return;
-    if (this.#bytes === 0 && !this.#pool.isBelowLimit) throw this.memory.bulkRefusalError();
-    this.#pool.change(COPIES * length - this.#bytes);
-    this.#bytes = COPIES * length;
+    this.#setBytes(0); // a request is not refused for its own size
+    if (!this.#pool.isBelowLimit) throw this.memory.bulkRefusalError();
+    this.#setBytes(COPIES * length);
   }
 
   release(): void {
     this.#isReleased = true;
-    if (this.#bytes > 0) this.#pool.change(-this.#bytes);
-    this.#bytes = 0;
+    this.#setBytes(0);
+  }
+
+  #setBytes(bytes: number): void {
+    if (bytes !== this.#bytes) this.#pool.change(bytes - this.#bytes);
+    this.#bytes = bytes;
   }
 }

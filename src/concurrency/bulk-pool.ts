@@ -78,6 +78,11 @@ export class BulkPool {
     return this.#used < this.options.limit() || this.#used <= this.#stalledBytes;
   }
 
+  /** The used bytes as a share of the limit. It may exceed 1. */
+  get usedShare(): number {
+    return this.#used / this.options.limit();
+  }
+
   /** Bytes that each stream may hold for a waiting reader, even in a full pool. */
   get batchBytes(): number {
     const share = (BATCHES_SHARE * this.options.limit()) / Math.max(1, this.streams);

@@ -13,7 +13,7 @@ function limitedMemory(): ClientMemory {
   return new ClientMemory(systemRuntime().clock, silentLogger, limits);
 }
 
-test("if 100 bodies without a length arrive in turns, they stay within the pool, and some arrive whole", () => {
+test("if 100 bodies without a length arrive in turns, they stay near the pool's limit, and some arrive whole", () => {
   const memory = limitedMemory();
   const arriving = new Set(Array.from({ length: 100 }, () => new BatchMeter(memory)));
   let peakBytes = 0;
@@ -28,8 +28,18 @@ test("if 100 bodies without a length arrive in turns, they stay within the pool,
       peakBytes = Math.max(peakBytes, memory.used.bulk);
     }
   }
-  expect(peakBytes).toBeLessThanOrEqual(44 * MIB);
-  expect([arriving.size, memory.used.bulk]).toEqual([5, 40 * MIB]);
+  expect(peakBytes).toBeLessThanOrEqual((45 + 8) * MIB);
+  expect([arriving.size, memory.used.bulk]).toEqual([6, 48 * MIB]);
+});
+
+test("an admitted body arrives whole, although bodies with a length have filled the pool meanwhile", () => {
+  const memory = limitedMemory();
+  const growing = new BatchMeter(memory);
+  growing.countBody(CHUNK_BYTES);
+  for (let i = 0; i < 5; i++) new BatchMeter(memory).countBody(4 * MIB);
+  expect(() => new BatchMeter(memory).countBody(MIB)).toThrow("short of memory");
+  growing.countBody(MIB);
+  expect(memory.used.bulk).toBe(42 * MIB);
 });
 
 test("a lone body is not refused for its own size", () => {

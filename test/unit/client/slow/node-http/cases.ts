@@ -17,6 +17,8 @@ export class World implements Disposable {
   readonly clock = new ManualClock();
   readonly http = new NodeHttp(this.clock);
   readonly paths: string[] = [];
+  /** The header `content-length` of each request. */
+  readonly lengths: (string | null)[] = [];
   readonly waiting: ServerHttp2Stream[] = [];
   /** The relay's sockets to the client and to the server, for each connection. */
   readonly links: (readonly [Socket, Socket])[] = [];
@@ -31,8 +33,10 @@ export class World implements Disposable {
     world.#server.on("session", (session: ServerHttp2Session) => {
       session.on("error", () => {}).on("ping", () => world.pings++);
     });
-    world.#server.on("stream", (stream: ServerHttp2Stream, { ":path": path = "" }) => {
+    world.#server.on("stream", (stream: ServerHttp2Stream, headers) => {
+      const { ":path": path = "", "content-length": length = null } = headers;
       world.paths.push(path);
+      world.lengths.push(length);
       stream.on("error", () => {}).resume();
       if (path === "/wait") world.waiting.push(stream);
       else if (path === "/refuse") stream.close(constants.NGHTTP2_REFUSED_STREAM);
@@ -48,9 +52,12 @@ export class World implements Disposable {
   }
 
   /** Resolves with the response's text. */
-  async call(path: string, { signal = new AbortController().signal, isStreamed = false } = {}) {
+  async call(
+    path: string,
+    { signal = new AbortController().signal, isStreamed = false, bytes = 1 } = {},
+  ) {
     const url = this.url + path;
-    const request = { url, method: "POST", header: new Headers(), body: oneByte(), signal };
+    const request = { url, method: "POST", header: new Headers(), body: bodyOf(bytes), signal };
     const { body } = await this.http.send(request, isStreamed);
     return new TextDecoder().decode(await bytesOf(body));
   }
@@ -100,14 +107,19 @@ function respond(stream: ServerHttp2Stream | undefined): void {
   stream?.end("done");
 }
 
-async function* oneByte(): AsyncGenerator<Uint8Array> {
-  yield new Uint8Array(1);
+async function* bodyOf(bytes: number): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(bytes);
 }
 
 const GOAWAY_AFTER_FIRST_STREAM = Uint8Array.of(0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0);
 const NO_PONG = "no response to a ping within 5 s";
 
 export const CASES: Record<string, (world: World) => Promise<void>> = {
+  async "a large body declares its length"(world) {
+    await world.call("/large", { bytes: 20_000 });
+    same(world.lengths.at(-1), "20000");
+  },
+
   async "a server freezes: its calls fail after 10 s, and the late end of the connection does no harm"(
     world,
   ) {

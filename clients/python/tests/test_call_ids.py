@@ -22,6 +22,7 @@ BAD_GATEWAY = Response(502, "text/html", b"")
 
 class Label(pydantic.BaseModel):
     numbers: set[int]
+    color: str = "white"
 
 
 @hedgerow.actor("parcels/")
@@ -32,6 +33,11 @@ class Parcel:
     @hedgerow.method
     def add(self, step: hedgerow.Step, label: Label) -> int:
         self.labels += 1
+        return self.labels
+
+    @hedgerow.method
+    def add_all(self, step: hedgerow.Step, labels: dict[str, Label]) -> int:
+        self.labels += len(labels)
         return self.labels
 
 
@@ -74,6 +80,13 @@ def test_the_order_of_a_set_in_a_model_causes_no_conflict(server: Node) -> None:
     assert labels[0].model_dump_json() != labels[1].model_dump_json()
     with connect(server.url) as cluster:
         assert [cluster.actor(Parcel, "1").with_id("a").call(Parcel.add, label) for label in labels] == [1, 1]
+
+
+def test_the_order_of_a_dict_of_models_causes_no_conflict(server: Node) -> None:
+    label = Label(numbers=set())
+    with connect(server.url) as cluster:
+        parcel = cluster.actor(Parcel, "2").with_id("a")
+        assert [parcel.call(Parcel.add_all, dict.fromkeys(names, label)) for names in ("ab", "ba")] == [2, 2]
 
 
 def test_a_call_with_an_id_from_a_handler_names_its_callers(server: Node) -> None:

@@ -44,7 +44,8 @@ class MethodJson:
         unset: UnsetFields = {}
         arguments = self._arguments
         texts = ",".join([_dump_argument(arguments[n], value, unset, n, is_stable) for n, value in enumerate(args)])
-        further = f',"unset":{dump_tree(list(unset.items()))}' if self._has_models else ""
+        entries = sorted(unset.items(), key=repr) if is_stable else list(unset.items())
+        further = f',"unset":{dump_tree(entries)}' if self._has_models else ""
         return f'{{"method":{dump_tree(self.name)},"args":[{texts}]{further}}}'
 
     def invoke(self, actor: object, step: object, args: list[Any], unset: UnsetFields | None) -> Any:

@@ -202,7 +202,7 @@ async function startWorld(isPooled: boolean, stack: AsyncDisposableStack): Promi
         store: `${urlOf(proxy)}?pool_size=2`,
         address: "127.0.0.1:0",
         http: "127.0.0.1:0",
-        shards: 7,
+        shards: 61, // with few, a node may own none
         actors: [Counter],
         logger: silentLogger,
       }),

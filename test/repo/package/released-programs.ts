@@ -50,6 +50,12 @@ const NEW_STEP_MEMBERS = `
 interface KeyStep<Node> { readonly time: Date; setAlarmAt(time: Date): void; alarmTimeOf(name: string): Date | null }
 `;
 
+/** Hedgerow also creates each cluster and each actor's handle. A program that builds a whole one must add these. */
+const NEW_ACTOR_MEMBERS = `
+interface Cluster { listActors: import("hedgerow").Cluster["listActors"] }
+interface ActorKey<State, Methods> { findState: import("hedgerow").ActorHandle<State, {}>["findState"] }
+`;
+
 /** Programs and the files that they import, by path. */
 export function releasedPrograms(): Record<string, string> {
   const examples = [
@@ -71,7 +77,7 @@ export function releasedPrograms(): Record<string, string> {
     [`${RELEASE_91C23CB3.name}/testing.d.ts`]: declarationsOf(RELEASE_91C23CB3, "testing.d.ts"),
     [`${RELEASE_91C23CB3.name}/client-substitution.ts`]: CLIENT_SUBSTITUTION,
     ...packageSubstitutionOf(RELEASE_DD91C41B),
-    ...packageSubstitutionOf(RELEASE_32E72245),
+    ...packageSubstitutionOf(RELEASE_32E72245, NEW_ACTOR_MEMBERS),
   };
 }
 
@@ -108,11 +114,12 @@ function clusterSubstitutionOf(release: Release): Record<string, string> {
 }
 
 /** The same for a release whose library and client each declare the errors. */
-function packageSubstitutionOf(release: Release): Record<string, string> {
+function packageSubstitutionOf(release: Release, newMembers = ""): Record<string, string> {
   return substitutionOf(release, "index.d.ts", {
     "released-errors.d.ts": `${declarationsOf(release, "index.d.ts")}export type E = ErrorCode;`,
-    "index.d.ts": declarationsWithTodaysCodes(release, "index.d.ts") + NEW_STEP_MEMBERS,
-    "client.d.ts": declarationsWithTodaysCodes(release, "client.d.ts"),
+    "index.d.ts":
+      declarationsWithTodaysCodes(release, "index.d.ts") + NEW_STEP_MEMBERS + newMembers,
+    "client.d.ts": declarationsWithTodaysCodes(release, "client.d.ts") + newMembers,
     "testing.d.ts": declarationsOf(release, "testing.d.ts"),
     "client-substitution.ts": CLIENT_SUBSTITUTION,
   });

@@ -14213,6 +14213,7 @@ function closedError3({ rstCode }) {
 
 // src/client/transport/node-http.ts
 var MIN_RECONNECT_MS = 1000;
+var DECLARED_BODY_BYTES = 16 * 1024;
 
 class NodeHttp {
   clock;
@@ -14285,7 +14286,10 @@ class ServerConnections {
     const { url, method, header, body, signal } = request;
     const bytes = body === undefined ? new Uint8Array : await bytesOf(body);
     const { pathname, search } = new URL(url);
-    const opened = await this.#openStream(method, pathname + search, headersOf(header), signal);
+    const headers = headersOf(header);
+    if (bytes.length > DECLARED_BODY_BYTES)
+      headers["content-length"] = bytes.length;
+    const opened = await this.#openStream(method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
         signal,

@@ -6,7 +6,7 @@ export const FAILED_SEEDS = {
   attach: [],
   bursts: [],
   cluster: [354869070, 354869098, 354869109],
-  feeds: [],
+  feeds: [310148369],
   lateRequests: [],
   owners: [],
   pool: [],

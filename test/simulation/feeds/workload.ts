@@ -1,3 +1,4 @@
+import type { Mirror } from "../../../src/api/watches.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
@@ -39,6 +40,8 @@ export class FeedWorkload {
   readonly #views: PrefixView[] = [];
   /** The views of the running prefix watches and mirrors. */
   readonly #following = new Set<PrefixView>();
+  /** The mirrors that have not called `onChange` yet. An empty first copy is no change. */
+  readonly #unchangedMirrors = new Map<PrefixView, Mirror>();
   readonly #subscribers: Subscriber[] = [];
   readonly #sent: SentMessage[] = [];
   readonly #wrong: string[] = [];
@@ -74,6 +77,7 @@ export class FeedWorkload {
   }
 
   check(nodes: NodeHandlers): string[] {
+    for (const [view, mirror] of this.#unchangedMirrors) if (mirror.synced) view.replace([]);
     const due = this.#sent.filter((each) => each.isAcknowledged && !nodes.unlisted.has(each.text));
     return [
       ...this.#wrong,
@@ -145,8 +149,12 @@ export class FeedWorkload {
 
   async #mirror({ client, name, signal }: Consumer): Promise<void> {
     const view = this.#follow(`a mirror at ${name}`);
-    const onChange = () => view.replace(mirror.values());
+    const onChange = () => {
+      this.#unchangedMirrors.delete(view);
+      view.replace(mirror.values());
+    };
     const mirror = await client.watches.mirror(view.prefix, { background: true, onChange });
+    this.#unchangedMirrors.set(view, mirror);
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     await mirror.close();
     this.#following.delete(view);

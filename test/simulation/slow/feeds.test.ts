@@ -50,5 +50,5 @@ test.each([
   ],
 ])("control: if %s, the checkers find it", (_, breakRule, violations) => {
   using _broken = breakRule();
-  expectFound([121, 1], (seed) => runFeedSeed(seed, SHORT_MS).violations, ...violations);
+  expectFound([121, 1, 361], (seed) => runFeedSeed(seed, SHORT_MS).violations, ...violations);
 });

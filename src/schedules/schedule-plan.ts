@@ -263,9 +263,11 @@ export class SchedulePlan {
     // A process that slept until its own time has not missed that time. Earlier times of its interval never applied.
     const sleptMs = Math.min(MISSED_AFTER_MS, timetable.intervalMs ?? Infinity);
     const changedAt = isNew || isAbandoned ? this.#declaredAt : this.now - sleptMs;
+    // A clock that is ahead may have skipped times during an unfinished run. The progress does not cover those.
+    const lastSkipped = this.state.runs.find(({ outcome }) => outcome === "skipped")?.time ?? 0;
     const since = Math.max(
       changedAt,
-      Math.min(this.state.since, this.now),
+      Math.min(this.state.since, Math.max(this.now, lastSkipped)),
       this.state.progress.time,
     );
     this.#skipUntil(since, REDECLARED);

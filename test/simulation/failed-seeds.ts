@@ -13,7 +13,7 @@ export const FAILED_SEEDS = {
   postgresAsynchronous: [354868935, 354868939],
   postgresSynchronous: [],
   schedulePauses: [],
-  schedules: [],
+  schedules: [310148378],
   spill: [],
   ledgers: [],
   states: [1453970575, 1453970613],

@@ -75,6 +75,15 @@ export const SPILL_WRITERS: readonly Case[] = [
     ],
   },
   {
+    name: "after an append has reported a failed batch, its retry sends that batch again and succeeds",
+    steps: [
+      [...firstBatch(NO_SPACE), append("small")],
+      [{ call: "append", script: C }, { fails: "no_space" }, { passMs: 500 }],
+      [{ call: "append", script: C }, appended(0, A), appended(1, `${B} small`), RETURNS],
+      [FLUSH, appended(3, C), RETURNS],
+    ],
+  },
+  {
     name: "a batch fails after 30 s without a response, and the next flush sends it again",
     steps: [
       [...writing(), append("a")],
@@ -161,6 +170,14 @@ export const SPILL_WRITERS: readonly Case[] = [
       [...writing(), append("a"), { ...appended(0, "a", NO_SPACE), afterMs: 10_000 }],
       { call: "logLines", returns: 0 },
       [append("b"), FLUSH, appended(0, "a"), appended(1, "b"), RETURNS],
+    ],
+  },
+  {
+    name: "after a failed keep-alive, the keep-alives continue",
+    steps: [
+      [...writing(), append("a"), { ...appended(0, "a", NO_SPACE), afterMs: 10_000 }],
+      { ...appended(0, "a"), afterMs: 10_000 },
+      { ...appended(1, ""), afterMs: 10_000 },
     ],
   },
   {

@@ -157,6 +157,22 @@ const FAILURES: readonly Case[] = [
     ],
   },
   {
+    name: "if a write stays unavailable, the stream fails with outcome_unknown after the timeout",
+    steps: [
+      { whenever: "WriteStream", respond: { error: "unavailable" } },
+      { whenever: "ReadStream", delayMs: 2_000, respond: DONE },
+      sending(`a ${IDLE}`),
+      [{ fails: "outcome_unknown", afterMs: { min: 10_000, max: 12_250 } }, CLOSE],
+    ],
+  },
+  {
+    name: "a forbidden write fails the stream with forbidden",
+    steps: [
+      [...sending(`a ${IDLE}`), read(1), write(1, "a", { error: "forbidden" })],
+      [{ fails: "forbidden", afterMs: 0 }, { aborts: "read", afterMs: 0 }, CLOSE],
+    ],
+  },
+  {
     name: "a refusal that the program must correct keeps its code",
     steps: (["unauthenticated", "forbidden", "too_large", "invalid_argument"] as const).map(
       (error) => [...cutBy({ error }), { fails: error, afterMs: 0 }, CLOSE],

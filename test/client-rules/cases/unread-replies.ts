@@ -14,7 +14,10 @@ const STALLED_NODE: Step[] = [
   { whenever: "ReadStream", with: { sequence: null }, respond: DONE },
 ];
 
-const UNREAD: Step = { fails: "too_large", saying: "over 16 MiB of replies are unread" };
+const UNREAD: Step = {
+  fails: "too_large",
+  saying: "over 16 MiB of replies are unread: read them while you send",
+};
 
 export const UNREAD_REPLIES: readonly Case[] = [
   {

@@ -58,19 +58,6 @@ test("an append waits only while both buffers are full, and a further one is ref
   expect(sent()).toEqual(["0:a", "1:b", "2:c"]);
 });
 
-test("after a failed call an append reports the error without taking its record, and the next one repeats the request", async () => {
-  const { writer, sent, lastCall } = await openWriter();
-  await writer.appendAll([large("a"), large("b")]);
-  await lastCall().fail("no_space");
-  expect(writer.append("s")).toBeUndefined();
-  await expectCode(writer.appendAll([large("c")]), "no_space");
-  expect(sent()).toEqual(["0:a"]);
-  const next = writer.append(large("d"));
-  await lastCall().respond();
-  await next;
-  expect(sent()).toEqual(["0:a", "0:a", "1:b,s"]);
-});
-
 test("a failed close ends the writer, and counts the records that may be missing", async () => {
   const { writer, calls, lastCall } = await openWriter();
   await writer.appendAll(["a", "b"]);

@@ -110,7 +110,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 2
             failureThreshold: 3
-          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is away.
+          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is down.
           readinessProbe:
             httpGet:
               path: /readyz

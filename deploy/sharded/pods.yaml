@@ -30,7 +30,7 @@ spec:
           ports:
             - name: route
               containerPort: 3000
-          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
+          # Unlike /readyz, this probe keeps your service in its Service while the database is down.
           readinessProbe:
             httpGet:
               path: /servingz

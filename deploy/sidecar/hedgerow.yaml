@@ -144,7 +144,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 2
             failureThreshold: 3
-          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
+          # Unlike /readyz, this probe keeps your service in its Service while the database is down.
           readinessProbe:
             httpGet:
               path: /servingz

@@ -168,7 +168,7 @@ ${port("service", 3000)}
 ${startupProbe("service")}
           # Returns 200 while the process runs. Do not check the database here: Kubernetes restarts pods that fail.
 ${probe("liveness", "service")}
-          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is away.
+          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is down.
 ${probe("readiness", "service")}
 ${PRE_STOP}
 ${RESOURCES}
@@ -319,7 +319,7 @@ function probe(kind: "liveness" | "readiness", port: string, path?: string): str
 }
 
 /** The node's readiness probe in a pod that also has the user's service. */
-const SERVING_PROBE = `          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
+const SERVING_PROBE = `          # Unlike /readyz, this probe keeps your service in its Service while the database is down.
 ${probe("readiness", "http", "/servingz")}`;
 
 /** A TCP probe, which also passes if a user has patched the path or the scheme of the other probes. */

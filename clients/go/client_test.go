@@ -142,7 +142,7 @@ func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	must(connect(t, config).Members(ctx))
 }
 
-// TEST_RELEASED is the command of the release 104a0bd9, one word per line.
+// TEST_RELEASED is the command of the release 0.1.0 (104a0bd9), one word per line.
 func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
 	if os.Getenv("TEST_RELEASED") == "" {
 		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")

@@ -58,7 +58,7 @@ def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -
 
 def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_path: Path) -> None:
     async def acquire(cluster: hedgerow.AsyncCluster, name: str) -> None:
-        async with cluster.semaphore(name, 1):  # 3ca1cb9 has no AcquireLock
+        async with cluster.semaphore(name, 1):  # 0.1.0 (3ca1cb9) has no AcquireLock
             pass
 
     async def main(url: str) -> None:

@@ -24,7 +24,7 @@ interface CiPart {
   readonly jobs: readonly Job[];
 }
 
-const LOGS = join(root, ".tmp/gate");
+const LOGS = join(root, ".tmp/ci");
 const FIXED_SEED = 0;
 /** Steps of `bun run check`, the longest first. */
 const CHECKS = ["go", "generated", "python", "types", "lint", "format", "proto"];

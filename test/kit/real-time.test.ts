@@ -88,7 +88,7 @@ describe("realTimeTests", () => {
     atEnd(() => steps.push("close"));
   });
 
-  testInRealTime("an inconclusive run is repeated with a new set-up", async () => {
+  testInRealTime("an inconclusive run is repeated with a new setup", async () => {
     if (steps.length === 1) await stall();
     expect(steps).toEqual(["open", "close", "open"]);
   });

@@ -132,7 +132,7 @@ describe.each(RELEASES_WITH_BATCHES_TO_RUN)("$name", (release) => {
   afterAll(() => rm(builds, { recursive: true, force: true }));
 
   test.each(LANGUAGES)(
-    "%s: with each client at the other version's node, an update and a roll-back keep one holder of each task, and lose no message",
+    "%s: with each client at the other version's node, an update and a rollback keep one holder of each task, and lose no message",
     async (language) => {
       const folder = await temporaryFolder();
       const messages = new Messages();

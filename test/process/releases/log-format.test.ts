@@ -136,7 +136,7 @@ for (const [kind, release] of PAIRS) {
 
     if (!LONG) return;
     test(
-      "after a roll-back it sees plain versions under either leader, loses nothing, and expiry catches up afterwards",
+      "after a rollback it sees plain versions under either leader, loses nothing, and expiry catches up afterwards",
       async () => {
         const database = await databaseFor(kind, release);
         await database.upgrade();

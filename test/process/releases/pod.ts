@@ -16,7 +16,7 @@ export const UPGRADES = [RELEASE_104A0BD9, ...RELEASES_WITH_CLIENTS].flatMap((re
   [POSTGRES, SQLITE].map((kind) => ({ release, kind })),
 );
 
-/** Each order in which two versions follow each other: an update, and a roll-back. */
+/** Each order in which two versions follow each other: an update, and a rollback. */
 export const DIRECTIONS = [
   ["released", "current"],
   ["current", "released"],

@@ -64,7 +64,7 @@ for (const { release, kind } of UPGRADES) {
   if (!LONG && (release !== LAST_RELEASE || kind !== POSTGRES)) continue;
   kind.describe(`${release.name} on ${kind.name}`, () => {
     realTimeTest(
-      "a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once",
+      "a rolling update and a rollback of three pods fail no call, lose no write, keys have one owner, and scheduled times run once",
       async () => {
         const stopwatch = new Stopwatch();
         const deployment = new Deployment(await podsOn(kind, release));

@@ -39,7 +39,7 @@ const missing = Bun.which("kubectl") === null ? "there is no kubectl" : null;
 if (missing !== null) process.stderr.write(`SKIPPED: gateways: ${missing}\n`);
 
 describe.skipIf(missing !== null)("gateways and nodes hash the same addresses", () => {
-  test("in both set-ups a headless Service names the pods with the port of their route", async () => {
+  test("in both setups a headless Service names the pods with the port of their route", async () => {
     for (const folder of ["envoy", "istio"]) {
       const specOf = await specsIn(folder);
       const { node, config } = nodeConfig(specOf);

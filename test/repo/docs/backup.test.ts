@@ -13,7 +13,7 @@ import { blockWith, runCommands } from "./shell.ts";
 const SET_UP_OF_OLDER_RELEASES = `CREATE ROLE hedgerow LOGIN; CREATE SCHEMA hedgerow;
   GRANT USAGE, CREATE ON SCHEMA hedgerow TO hedgerow`;
 
-/** Runs the set-up as the database's owner, and lets a node create its tables and write a key. */
+/** Runs the setup as the database's owner, and lets a node create its tables and write a key. */
 async function usedDatabase(setUp: string) {
   const { admin, host, env } = await managedPostgres();
   await admin(setUp);

@@ -136,7 +136,7 @@ test.skipIf(Bun.which("promtool") === null)(
 );
 
 describeWithEmulator("operate/spanner.md, without its gcloud commands", () => {
-  test("the set-up creates a database on which a node leads, and the schema can be printed", async () => {
+  test("the setup creates a database on which a node leads, and the schema can be printed", async () => {
     const folder = await temporaryFolder();
     const page = "docs/operate/spanner.md";
     const database = `manual-${process.pid}`;

@@ -1,4 +1,4 @@
-// States and alarms through a rolling update from 0.5.0, a roll-back and a second update.
+// States and alarms through a rolling update from 0.5.0, a rollback and a second update.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { attach } from "../../../../src/client/node.ts";
@@ -31,7 +31,7 @@ const FLAGS = {
 };
 /** A leader trims a version 60 to 75 s after the next one, unless a member is older. */
 const TRIM_MS = 80_000;
-/** Longer than a roll-back, so many alarms become due among older nodes. */
+/** Longer than a rollback, so many alarms become due among older nodes. */
 const MAX_DELAY_MS = 30_000;
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
@@ -79,7 +79,7 @@ class RollingPods {
 
 POSTGRES.describe("states and alarms", () => {
   test(
-    "through an update from 0.5.0, a roll-back and a second update, no state is lost, each alarm rings, and a slow export is whole or fails",
+    "through an update from 0.5.0, a rollback and a second update, no state is lost, each alarm rings, and a slow export is whole or fails",
     async () => {
       const folder = await temporaryFolder();
       const store = await POSTGRES.make();
@@ -180,7 +180,7 @@ POSTGRES.describe("states and alarms", () => {
       );
       console.log(
         JSON.stringify(
-          { ...counts, "alarms through the roll-back": survivors.length, ...outcomes },
+          { ...counts, "alarms through the rollback": survivors.length, ...outcomes },
           null,
           1,
         ),

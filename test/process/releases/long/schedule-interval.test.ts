@@ -32,7 +32,7 @@ async function clusterWith(release: Release) {
   };
 }
 
-test("@every waits for the update from 0.5.0, and a roll-back keeps its history and its pause", async () => {
+test("@every waits for the update from 0.5.0, and a rollback keeps its history and its pause", async () => {
   const { warnings, untilWarned, startOlder, startCurrent } = await clusterWith(RELEASE_91C23CB3);
   await using old = await startOlder();
   old.schedule("job", NEW_YEAR, () => {});

@@ -9,7 +9,7 @@ import { until } from "../../../kit/wait.ts";
 import { eventsOf, firstBegin, startJob, stopPod } from "../../scheduled-pods.ts";
 
 test.each([RELEASE_57A2479A, RELEASE_104A0BD9].map((release) => [release.name, release] as const))(
-  "a pause is refused beside %s, outlasts a crash, and ends for good at a roll-back",
+  "a pause is refused beside %s, outlasts a crash, and ends for good at a rollback",
   async (_, release) => {
     const folder = await testFolder();
     const released = join(dirname(await release.extract(join(folder, "released"))), "index.ts");
@@ -50,7 +50,7 @@ test.each([RELEASE_57A2479A, RELEASE_104A0BD9].map((release) => [release.name, r
   240_000,
 );
 
-test("a roll-back ends a pause although no time is due", async () => {
+test("a rollback ends a pause although no time is due", async () => {
   const folder = await testFolder();
   const released = join(dirname(await RELEASE_57A2479A.extract(join(folder, "old"))), "index.ts");
   const { Hedgerow }: typeof import("../../../../src/index.ts") = await import(released);

@@ -12,7 +12,7 @@ function untilRuns(count: number, ...pods: Process[]): Promise<unknown> {
   return until(`${count} more runs`, () => runs() >= before + count);
 }
 
-test("through an update and a roll-back each time begins once, and the list names a released holder", async () => {
+test("through an update and a rollback each time begins once, and the list names a released holder", async () => {
   const folder = await testFolder();
   const released = join(
     dirname(await RELEASE_104A0BD9.extract(join(folder, "released"))),

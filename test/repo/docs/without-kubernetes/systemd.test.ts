@@ -83,7 +83,8 @@ describeUnless(missingFor("systemd-analyze", "strace"), "deploy/systemd", () => 
       await postgres.start();
 
       const first = await one.startUnit();
-      expect((await runOnOne(CHECK)).match(MEMBER)).toHaveLength(1);
+      // A node serves before its election, and has no role until then. A failed command still fails the test.
+      await until("one member", async () => (await runOnOne(CHECK)).match(MEMBER)?.length === 1);
       const second = await two.startUnit();
       await until("two members", async () => (await runOnTwo(CHECK)).match(MEMBER)?.length === 2);
       await runOnTwo(

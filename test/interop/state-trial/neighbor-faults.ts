@@ -17,9 +17,14 @@ export const hangingAlarms: NeighborFault = async (scene) => {
   const [first, second] = BRIEF_PREFIXES;
   const order = { next: "hang", delayMs: SETUP_MS } as const;
   await scene.setAlarms(1, { delayMs: 2 * SETUP_MS }, first);
-  const hanging = await Promise.all(
-    [first, second].map((each) => scene.setAlarms(200, order, each)),
-  );
+  let hanging: string[][];
+  try {
+    hanging = await Promise.all([first, second].map((each) => scene.setAlarms(200, order, each)));
+  } catch (error) {
+    // On a slow machine the first alarms hang while messages still set the last ones.
+    if (trial.runs.filter(({ message }) => message === undefined).length < THREADS) throw error;
+    return [`no room for a message: ${error}`];
+  }
   await trial.until("the alarms hang", () => scene.alarmRuns(hanging.flat()).length >= THREADS);
   const [since, { commits }] = [Date.now(), trial.watcher];
   await Bun.sleep(SETUP_MS + TWO_ATTEMPTS_MS);

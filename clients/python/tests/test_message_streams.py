@@ -276,7 +276,8 @@ def test_each_member_has_its_own_replies_or_error(tmp_path: Path) -> None:
         attach(second.url, on_stream_broadcast=fail, on_broadcast=fail),
     ):
         until(lambda: len(node.members()) == 2)
-        for replies in node.broadcast_stream("A"), node.stream_broadcast(["a"]):
+        for start in (lambda: node.broadcast_stream("A"), lambda: node.stream_broadcast(["a"])):
+            replies = start()
             assert next(replies) == hedgerow.Reply(first.address, b"A", None)  # before the other member has ended
             may_fail.set()
             assert [(each.node, each.error_code) for each in replies] == [(second.address, "handler_failed")]

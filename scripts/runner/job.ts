@@ -27,7 +27,7 @@ export interface Result {
   readonly log: string;
 }
 
-/** Ends a job that hangs. No job takes half as long, even on a busy machine. */
+/** Ends a job that hangs. The longest jobs come near it on a slow machine that also runs other work. */
 const JOB_LIMIT_MS = 25 * 60_000;
 /** Lines of `bun test` for a test that failed or did not run. */
 const NOT_PASSED = /^\((fail|skip|todo)\) .*/gm;

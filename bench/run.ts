@@ -16,6 +16,7 @@ type Benchmarks = Readonly<Record<string, () => Promise<{ benchmark: Benchmark }
 /** Loaded when needed, since a machine may lack the programs of some benchmarks. */
 const BENCHMARKS: Benchmarks = {
   rpc: () => import("./cases/rpc.ts"),
+  codec: () => import("./cases/codec.ts"),
   put: () => import("./cases/put.ts"),
   get: () => import("./cases/get.ts"),
   client: () => import("./cases/client/client.ts"),

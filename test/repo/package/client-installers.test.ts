@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { $ } from "bun";
+import { dependencies } from "../../../package.json";
 import { TEST_TIMEOUT_FLAGS } from "../../../scripts/runner/part.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { BINARY } from "../../process/processes.ts";
@@ -89,6 +90,8 @@ describe.each(NODES)("on %s", (node) => {
         return (await run(...exec, "node", "script.cjs")).split("\n")[0] ?? "";
       };
       expect(await runScript(TEST_NODE_PROGRAM)).toBe("hello");
+      // A guide's program imports zod, and Plug'n'Play resolves only declared packages.
+      await run(...add, `zod@${dependencies.zod}`);
       const nodeOptions = await runScript('console.log(process.env.NODE_OPTIONS ?? "");');
       expect(await runGuides(project, node, nodeOptions)).toBeGreaterThanOrEqual(MIN_GUIDE_TESTS);
     },

@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
@@ -276,7 +277,7 @@ def test_each_member_has_its_own_replies_or_error(tmp_path: Path) -> None:
         attach(second.url, on_stream_broadcast=fail, on_broadcast=fail),
     ):
         until(lambda: len(node.members()) == 2)
-        for start in (lambda: node.broadcast_stream("A"), lambda: node.stream_broadcast(["a"])):
+        for start in partial(node.broadcast_stream, "A"), partial(node.stream_broadcast, ["a"]):
             replies = start()
             assert next(replies) == hedgerow.Reply(first.address, b"A", None)  # before the other member has ended
             may_fail.set()

@@ -39,6 +39,7 @@ async function errorsOf(driver: DriverProcess, calls: readonly Call[]): Promise<
 async function expectUndisturbed(
   trial: ClientTrial,
   driver: DriverProcess,
+  during: string,
   act: () => Promise<string[]>,
 ): Promise<void> {
   const name = newName();
@@ -48,11 +49,14 @@ async function expectUndisturbed(
   void driver.call("Lock", { name, leaseMs: LEASE_MS, windDownMs: 1 }, 600_000);
   await trial.until("the driver holds a second lock", () => has("began"));
   const errors = await act();
-  expect({ errors, isLockLost: has("ended") }).toEqual({ errors: [], isLockLost: false });
+  expect({ errors, isLockLost: has("ended") }, `${during}: ${driver.report}`).toEqual({
+    errors: [],
+    isLockLost: false,
+  });
 }
 
 const rollout: Fault = (trial, holder) =>
-  expectUndisturbed(trial, holder, async () => {
+  expectUndisturbed(trial, holder, "a rollout", async () => {
     const errors: string[] = [];
     let isOver = false;
     const repeat = async (calls: () => Call[], pauseMs: number) => {
@@ -70,7 +74,7 @@ const rollout: Fault = (trial, holder) =>
   });
 
 const vanishedPod: Fault = (trial, holder) =>
-  expectUndisturbed(trial, holder, async () => {
+  expectUndisturbed(trial, holder, "a pod's loss", async () => {
     const { node, proxy } = await trial.calledRoute(holder);
     // Over HTTP/1.1 this leaves more idle connections than a lease has renewals.
     proxy.responseDelayMs = 200;

@@ -16,7 +16,6 @@ type Benchmarks = Readonly<Record<string, () => Promise<{ benchmark: Benchmark }
 /** Loaded when needed, since a machine may lack the programs of some benchmarks. */
 const BENCHMARKS: Benchmarks = {
   rpc: () => import("./cases/rpc.ts"),
-  codec: () => import("./cases/codec.ts"),
   put: () => import("./cases/put.ts"),
   get: () => import("./cases/get.ts"),
   client: () => import("./cases/client/client.ts"),
@@ -37,6 +36,7 @@ const BENCHMARKS: Benchmarks = {
   scale: () => import("./cases/scale/scale.ts"),
   many: () => import("./cases/many.ts"),
   shard: () => import("./cases/shard.ts"),
+  codec: () => import("./cases/codec.ts"),
   route: () => import("./cases/route.ts"),
   attach: () => import("./cases/attach/attach.ts"),
   spill: () => import("./cases/spill.ts"),

@@ -15,7 +15,7 @@ const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 480_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
-/** This Go test gives a node 250 ms to respond. So only a timed run has it, apart from the other tests. */
+/** This Go test gives a node 250 ms to respond. So a timed run has only this test, and other runs have the rest. */
 const RUNS_ALONE = "TestHeldLockIsTakenUntilReleased";
 /** The Go tests that use only public names, and their helpers. */
 const GO_TESTS = /\/(nodes|keys|claims|lock|attachkit|blockmeter|scripted)_test\.go$/;
@@ -40,6 +40,28 @@ describe.each(PAIRS)(
       await mkdir(join(released, "dist"));
       await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
       return { released, clientRoot: roots[client], binary };
+    }
+
+    /** `flag` selects `RUNS_ALONE`, or all other tests. */
+    async function expectGoTestsToPass(flag: "-run" | "-skip") {
+      const { released, clientRoot, binary } = await prepare("clients/go");
+      const module = await temporaryFolder();
+      const tests = release
+        .files("clients/go")
+        .filter((path) => GO_TESTS.test(path))
+        .map((path) => join(released, path));
+      await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
+      const tested = await $`go test -vet off -count 1 -parallel 8 ${flag} ${RUNS_ALONE} . 2>&1`
+        .cwd(module)
+        .env({ ...process.env, TEST_BINARY: binary })
+        .nothrow()
+        .text();
+      expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
+    }
+
+    if (TIMED) {
+      test(`in Go: ${RUNS_ALONE}`, () => expectGoTestsToPass("-run"), TIMEOUT_MS);
+      return;
     }
 
     test(
@@ -80,26 +102,6 @@ describe.each(PAIRS)(
       TIMEOUT_MS,
     );
 
-    test(
-      "in Go",
-      async () => {
-        const { released, clientRoot, binary } = await prepare("clients/go");
-        const module = await temporaryFolder();
-        const tests = release
-          .files("clients/go")
-          .filter((path) => GO_TESTS.test(path))
-          .map((path) => join(released, path));
-        await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
-        for (const part of TIMED ? ["-run", "-skip"] : ["-skip"]) {
-          const tested = await $`go test -vet off -count 1 -parallel 8 ${part} ${RUNS_ALONE} . 2>&1`
-            .cwd(module)
-            .env({ ...process.env, TEST_BINARY: binary })
-            .nothrow()
-            .text();
-          expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
-        }
-      },
-      TIMEOUT_MS,
-    );
+    test("in Go", () => expectGoTestsToPass("-skip"), TIMEOUT_MS);
   },
 );

@@ -3,6 +3,7 @@ package hedgerow_test
 import (
 	"context"
 	"net/http"
+	"slices"
 	"testing"
 
 	"hedgerow"
@@ -101,4 +102,26 @@ func TestScheduleThatBeginsInAnOutageIsDeclaredAfterIt(t *testing.T) {
 	proxy.set("AcquireRun", nil)
 	until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "late-start")) == nil })
 	receive(t, ran)
+}
+
+func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
+	ctx, _ := begin(t)
+	var log logRecorder
+	client := must(hedgerow.Connect(hedgerow.Config{Addresses: addresses, Token: token, Logger: log.config().Logger}))
+	defer client.Close()
+	declare := func(ctx context.Context, cron string) {
+		go client.Schedule(ctx, "declared-again", cron, func(context.Context, hedgerow.Run) error { return nil })
+		until(t, "the schedule is declared", func() bool {
+			return slices.ContainsFunc(must(client.Schedules(ctx)), func(each *hedgerow.ScheduleStatus) bool {
+				return each.Name == "declared-again" && each.Cron == cron
+			})
+		})
+	}
+	first, end := context.WithCancel(ctx)
+	declare(first, "1 2 29 2 *")
+	end()
+	declare(ctx, "2 2 29 2 *")
+	expect(t, log.count("declared twice"), 0)
+	declare(ctx, "3 2 29 2 *")
+	expect(t, log.count("declared twice"), 1)
 }

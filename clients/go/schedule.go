@@ -128,6 +128,10 @@ func (s *schedule) check() error {
 
 // run requests one attempt after another.
 func (s *schedule) run(ctx context.Context) error {
+	if earlier, ok := s.client.schedules.Swap(s.name, ctx); ok && !hasEnded(earlier.(context.Context)) {
+		s.logger.Warn("a schedule is declared twice in this client, and either job may run: give each job its own name")
+	}
+	defer s.client.schedules.CompareAndDelete(s.name, ctx)
 	var previous *pb.AcquireRunResponse
 	var outage failureFilter
 	for !hasEnded(ctx) {

@@ -11202,9 +11202,12 @@ class ScheduleLoop {
 }
 
 // src/client/cluster/client-schedules.ts
+var DECLARED_TWICE = "a schedule is declared twice in this client, and either job may run: give each job its own name";
+
 class ClientSchedules {
   options;
   #loops = new Map;
+  #names = new Set;
   #declaring = Promise.resolve();
   constructor(options) {
     this.options = options;
@@ -11224,6 +11227,7 @@ class ClientSchedules {
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
     const end = new AbortController;
+    this.#warnOfDuplicate(name, end.signal);
     const local = { definition: rules, job, stopping: end.signal };
     const onRetry = (error) => {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
@@ -11267,6 +11271,12 @@ class ClientSchedules {
     for (const end of this.#loops.keys())
       end.abort(reason);
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
+  }
+  #warnOfDuplicate(schedule, ended) {
+    if (this.#names.has(schedule))
+      this.options.logger.warn(DECLARED_TWICE, { schedule });
+    this.#names.add(schedule);
+    ended.addEventListener("abort", () => this.#names.delete(schedule));
   }
   #defaultZone(schedule) {
     const { processZone, logger } = this.options;

@@ -232,6 +232,17 @@ def test_a_job_that_exits_or_ignores_its_timeout_is_recorded_and_the_client_live
     test_ended.set()
 
 
+def test_a_schedules_second_declaration_warns_unless_the_first_has_ended(
+    cluster: Cluster, caplog: pytest.LogCaptureFixture
+) -> None:
+    cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
+    running = cluster.schedule("declared-again", "30 2 29 2 *", print)
+    assert "declared twice" not in caplog.text
+    cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
+    running.stop()
+    assert caplog.text.count("schedule 'declared-again' is declared twice") == 1
+
+
 def test_a_schedule_is_listed_as_paused_until_it_is_resumed(cluster: Cluster, other: Cluster) -> None:
     cluster.schedule("paused", YEARLY, print)
     paused = other.pause_schedule("paused")

@@ -13,6 +13,9 @@ import { withFix } from "../transport/connection.ts";
 import { runFromWire } from "./from-wire.ts";
 import { ScheduleLoop } from "./schedule-loop.ts";
 
+const DECLARED_TWICE =
+  "a schedule is declared twice in this client, and either job may run: give each job its own name";
+
 export interface ClientSchedulesOptions {
   readonly clock: Clock;
   readonly random: Random;
@@ -28,6 +31,8 @@ export interface ClientSchedulesOptions {
 export class ClientSchedules {
   /** The loops by the controller that ends each. */
   readonly #loops = new Map<AbortController, { running: Promise<void>; graceMs: number }>();
+  /** Names of the schedules that the program has not ended. */
+  readonly #names = new Set<string>();
   #declaring = Promise.resolve();
 
   constructor(private readonly options: ClientSchedulesOptions) {}
@@ -49,6 +54,7 @@ export class ClientSchedules {
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
     const end = new AbortController();
+    this.#warnOfDuplicate(name, end.signal);
     const local = { definition: rules, job, stopping: end.signal };
     const onRetry = (error: unknown) => {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
@@ -97,6 +103,12 @@ export class ClientSchedules {
   async stop(reason: HedgerowError): Promise<void> {
     for (const end of this.#loops.keys()) end.abort(reason);
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
+  }
+
+  #warnOfDuplicate(schedule: string, ended: AbortSignal): void {
+    if (this.#names.has(schedule)) this.options.logger.warn(DECLARED_TWICE, { schedule });
+    this.#names.add(schedule);
+    ended.addEventListener("abort", () => this.#names.delete(schedule));
   }
 
   #defaultZone(schedule: string): string {

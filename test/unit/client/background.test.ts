@@ -98,6 +98,19 @@ test("a schedule and a task that are added in an outage begin after it", async (
   await until(() => begun.size === 2);
 });
 
+test("a schedule's second declaration logs a warning, unless the first has ended", async () => {
+  const warnings: unknown[] = [];
+  const warn = (message: string, fields: unknown) => void warnings.push([message, fields]);
+  await using client = connect(cluster.urls[0] as string, { logger: { ...logger, warn } });
+  const declare = () => client.schedule("twice", "30 2 29 2 *", () => {}, { timeZone: "UTC" });
+  const end = declare();
+  end();
+  declare();
+  expect(warnings).toEqual([]);
+  declare();
+  expect(warnings).toEqual([[expect.stringContaining("declared twice"), { schedule: "twice" }]]);
+});
+
 test("attach in the background returns a process without a name or grants, and refuses a wait", async () => {
   await using attached = await attach(NOBODY, { background, logger, onKey: () => "" });
   const { name, address, leader, isLeader } = attached;

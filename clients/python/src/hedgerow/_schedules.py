@@ -10,6 +10,7 @@ from ._arguments import Seconds, check_callable, check_count, check_text, check_
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log import logger
 from ._runtime.callbacks import with_blocking_warning
+from ._runtime.signal import Signal
 from ._schedule import Schedule
 from ._tasks import Background, BackgroundGroup
 from ._transport.calls import Calls
@@ -27,6 +28,8 @@ class Schedules:
         """Seconds for which a job may delay the client's close."""
         self._calls = calls
         self._group = BackgroundGroup()
+        self._stop_signals: dict[str, Signal] = {}
+        """The signal of the newest running schedule of each name."""
         self._last: Schedule | None = None
         """The schedule that `start` has returned last."""
 
@@ -39,7 +42,7 @@ class Schedules:
         self.longest_grace = max(self.longest_grace, grace)
         job = with_blocking_warning(f"the job of schedule {request.name!r}", job)
         schedule = Schedule(self._calls, request, job, grace)
-        background = self._group.start(schedule.run)
+        background = self._group.start(lambda stopping: self._run(request.name, schedule, stopping))
         # A program with many schedules waits only once in an outage.
         is_outage = self._last is not None and self._last.awaits_node
         try:
@@ -53,6 +56,19 @@ class Schedules:
     async def close(self) -> None:
         """Waits for the running jobs. Each schedule limits that time itself."""
         await self._group.close(None)
+
+    async def _run(self, name: str, schedule: Schedule, stopping: Signal) -> None:
+        earlier = self._stop_signals.get(name)
+        if earlier is not None and not earlier.is_set():
+            logger.warning(
+                "schedule %r is declared twice in this client, and either job may run: give each job its own name", name
+            )
+        self._stop_signals[name] = stopping
+        try:
+            await schedule.run(stopping)
+        finally:
+            if self._stop_signals.get(name) is stopping:
+                del self._stop_signals[name]
 
 
 def build_run_request(

@@ -80,7 +80,7 @@ describeTimed("the first run", () => {
       const stopwatch = new Stopwatch();
       const clone = join(folder, "clone");
       const cloned = Bun.spawnSync(["git", "clone", "--quiet", ROOT, clone]);
-      expect(cloned.stderr.toString()).toBe("");
+      expect(cloned.exitCode, cloned.stderr.toString()).toBe(0);
       const argv = [process.execPath, "run", "dev", ...portFlags()];
       await using dev = new TerminalProgram(argv, clone);
       await dev.shows(/q quit/);

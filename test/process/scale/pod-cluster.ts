@@ -7,6 +7,8 @@ export const SHARDS = 251;
 const LEASE = "5s";
 /** Milliseconds for which no shard moves in a settled cluster. */
 const STILL_MS = 3_000;
+/** A node repeats a gap every 5 s while it lacks a member's stream. */
+const GAPLESS_MS = 6_000;
 const PATIENT_MS = 120_000;
 
 /** Real nodes with their defaults and with shards, each beside a `PodService`. The tests and `bench scale` use it. */
@@ -59,6 +61,19 @@ export class PodCluster implements AsyncDisposable {
     return gaps;
   }
 
+  /** Like `takeGaps`, but first waits until all nodes follow each other's topics. On slow cores the last node's streams open late. */
+  async takeStartGaps(): Promise<number> {
+    let total = this.takeGaps();
+    const isGapless = async () => {
+      await Bun.sleep(GAPLESS_MS);
+      const gaps = this.takeGaps();
+      total += gaps;
+      return gaps === 0;
+    };
+    await until("the gaps of the start have ended", isGapless);
+    return total;
+  }
+
   /** Waits until all nodes know each other and one leader. */
   leader(): Promise<Node> {
     return this.cluster.settled(PATIENT_MS);
@@ -88,8 +103,8 @@ export class PodCluster implements AsyncDisposable {
     if (!answer.ok) throw new Error(`publish at ${node.address}: ${answer.message}`);
     const lacking = () => this.services.filter(({ messages }) => !messages.includes(text));
     await until(() => lacking().length === 0).catch(() => {
-      const addresses = lacking().map((service) => service.node.address);
-      throw new Error(`${addresses} lack the message of ${node.address}: ${this.problems}`);
+      const services = lacking().map((each) => `${each.node.address} (${each.gaps} gaps)`);
+      throw new Error(`${services} lack the message of ${node.address}: ${this.problems}`);
     });
   }
 

@@ -27,8 +27,8 @@ describeWithPostgres(
         await using pooler = isPooled ? await PgBouncer.start(server, { settings: POOLER }) : null;
         await using pods = await PodCluster.start((pooler ?? server).url, NODES);
         const leader = await pods.leader();
+        const startGaps = await pods.takeStartGaps();
         await pods.publishAt(leader);
-        const startGaps = pods.takeGaps();
 
         const load = new PutLoad(pods);
         const connections = await maxConnectionsDuring(server, load.run(SECONDS));

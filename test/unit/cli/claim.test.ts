@@ -34,8 +34,9 @@ async function hold(
   renew = async () => lease,
 ) {
   const kit = cliKit([], { PATH: process.env.PATH });
-  const { clock, ...runtime } = kit.context.runtime;
-  const context = { ...kit.context, runtime: { ...runtime, clock: movedByTimers(clock) } };
+  const { clock, random } = kit.context.runtime;
+  const noJitter = { next: () => 0, id: () => random.id() };
+  const context = { ...kit.context, runtime: { clock: movedByTimers(clock), random: noJitter } };
   let calls = 0;
   const code = await runWhileHeld(context, {
     called: "hedgerow semaphore acquire",

@@ -122,6 +122,10 @@ func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
 	end()
 	declare(ctx, "2 2 29 2 *")
 	expect(t, log.count("declared twice"), 0)
-	declare(ctx, "3 2 29 2 *")
+	duplicate, endDuplicate := context.WithCancel(ctx)
+	declare(duplicate, "3 2 29 2 *")
 	expect(t, log.count("declared twice"), 1)
+	endDuplicate()
+	declare(ctx, "4 2 29 2 *")
+	expect(t, log.count("declared twice"), 2)
 }

@@ -74,7 +74,7 @@ type Client struct {
 	publisher *publisher
 	ephemeral ephemeralLock
 	claims    sync.Map // the set of each *claim that is neither lost nor released
-	schedules sync.Map // the context of the newest running Schedule of each name
+	schedules sync.Map // the context of each running *schedule
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
 	// The set of each open *recordSender.
 	spillWriters sync.Map

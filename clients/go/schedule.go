@@ -126,12 +126,23 @@ func (s *schedule) check() error {
 	return nil
 }
 
+// isDuplicate reports whether another schedule of the client has the same name, and has not ended.
+func (s *schedule) isDuplicate() bool {
+	for key, ctx := range s.client.schedules.Range {
+		if other := key.(*schedule); other != s && other.name == s.name && !hasEnded(ctx.(context.Context)) {
+			return true
+		}
+	}
+	return false
+}
+
 // run requests one attempt after another.
 func (s *schedule) run(ctx context.Context) error {
-	if earlier, ok := s.client.schedules.Swap(s.name, ctx); ok && !hasEnded(earlier.(context.Context)) {
+	s.client.schedules.Store(s, ctx)
+	defer s.client.schedules.Delete(s)
+	if s.isDuplicate() {
 		s.logger.Warn("a schedule is declared twice in this client, and either job may run: give each job its own name")
 	}
-	defer s.client.schedules.CompareAndDelete(s.name, ctx)
 	var previous *pb.AcquireRunResponse
 	var outage failureFilter
 	for !hasEnded(ctx) {

@@ -5861,6 +5861,34 @@ var CALL_BOUNDS = {
 };
 var MAX_WAIT_FRACTION = 0.9;
 
+class QueuedCall {
+  operation;
+  work;
+  leave;
+  deadline;
+  next = null;
+  isOver = false;
+  unfollow;
+  constructor(operation, work, leave) {
+    this.operation = operation;
+    this.work = work;
+    this.leave = leave;
+    const { deadline, timeoutMs, callerSignal } = operation;
+    this.deadline = deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs;
+    this.unfollow = callerSignal && onAbort(callerSignal, () => this.cancel());
+  }
+  expire() {
+    this.#fail(notStartedError(this.operation));
+  }
+  cancel() {
+    this.#fail(this.operation.ended ?? notStartedError(this.operation));
+  }
+  #fail(error) {
+    this.leave(this);
+    this.work.reject(error);
+  }
+}
+
 class CallLimiter {
   clock;
   bounds;
@@ -5929,31 +5957,17 @@ class CallLimiter {
     throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
   }
   #push(operation, work) {
-    const { callerSignal, deadline, timeoutMs } = operation;
-    const fail = (error) => {
-      this.#leave(call);
-      work.reject(error);
-    };
-    const cancel = () => fail(operation.ended ?? notStartedError(operation));
-    const call = {
-      ...work,
-      next: null,
-      isOver: false,
-      deadline: deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs,
-      expire: () => fail(notStartedError(operation)),
-      cancel,
-      unfollow: callerSignal && onAbort(callerSignal, cancel)
-    };
+    const call = new QueuedCall(operation, work, this.#leave);
     if (this.#last === null)
       this.#first = call;
     else
       this.#last.next = call;
     this.#last = call;
     this.#waiting++;
-    this.#waitingBytes += call.bytes;
+    this.#waitingBytes += work.bytes;
     this.#deadlines.add(call);
   }
-  #leave(call) {
+  #leave = (call) => {
     call.isOver = true;
     for (let first = this.#first;first?.isOver === true; first = this.#first) {
       this.#first = first.next;
@@ -5962,10 +5976,10 @@ class CallLimiter {
     if (this.#first === null)
       this.#last = null;
     this.#waiting--;
-    this.#waitingBytes -= call.bytes;
+    this.#waitingBytes -= call.work.bytes;
     this.#deadlines.delete(call);
     call.unfollow?.();
-  }
+  };
   async #startNext() {
     if (this.#isStarting)
       return;
@@ -5980,14 +5994,14 @@ class CallLimiter {
         call.expire();
       } else {
         this.#leave(call);
-        this.#start(call);
+        this.#start(call.work);
       }
       await null;
     }
     this.#isStarting = false;
   }
   #next() {
-    return this.#first !== null && this.#fits(this.#first.bytes) ? this.#first : null;
+    return this.#first !== null && this.#fits(this.#first.work.bytes) ? this.#first : null;
   }
   #fits(bytes) {
     if (this.#running === 0)
@@ -10964,7 +10978,6 @@ var DECLARED_TWICE = "a schedule is declared twice in this client, and either jo
 class ClientSchedules {
   options;
   #loops = new Map;
-  #names = new Set;
   #declaring = Promise.resolve();
   constructor(options) {
     this.options = options;
@@ -10983,8 +10996,9 @@ class ClientSchedules {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
+    if (this.#isDeclared(name))
+      logger.warn(DECLARED_TWICE, { schedule: name });
     const end = new AbortController;
-    this.#warnOfDuplicate(name, end.signal);
     const local = { definition: rules, job, stopping: end.signal };
     const onRetry = (error) => {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
@@ -11018,7 +11032,7 @@ class ClientSchedules {
     const declaring = loop.declare().catch((error) => end.signal.aborted || onRetry(error));
     this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
     const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, { running, graceMs: rules.graceMs });
+    this.#loops.set(end, { name, graceMs: rules.graceMs, running });
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
   declared() {
@@ -11029,11 +11043,8 @@ class ClientSchedules {
       end.abort(reason);
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
-  #warnOfDuplicate(schedule, ended) {
-    if (this.#names.has(schedule))
-      this.options.logger.warn(DECLARED_TWICE, { schedule });
-    this.#names.add(schedule);
-    ended.addEventListener("abort", () => this.#names.delete(schedule));
+  #isDeclared(name) {
+    return [...this.#loops].some(([end, loop]) => loop.name === name && !end.signal.aborted);
   }
   #defaultZone(schedule) {
     const { processZone, logger } = this.options;

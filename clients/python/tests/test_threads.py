@@ -238,9 +238,10 @@ def test_a_schedules_second_declaration_warns_unless_the_first_has_ended(
     cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
     running = cluster.schedule("declared-again", "30 2 29 2 *", print)
     assert "declared twice" not in caplog.text
-    cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
+    for warnings in (1, 2):
+        cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
+        assert caplog.text.count("schedule 'declared-again' is declared twice") == warnings
     running.stop()
-    assert caplog.text.count("schedule 'declared-again' is declared twice") == 1
 
 
 def test_a_schedule_is_listed_as_paused_until_it_is_resumed(cluster: Cluster, other: Cluster) -> None:

@@ -27,12 +27,16 @@ export interface ClientSchedulesOptions {
   readonly warner: RateLimitedWarner;
 }
 
+interface RunningLoop {
+  readonly name: string;
+  readonly graceMs: number;
+  readonly running: Promise<void>;
+}
+
 /** The schedules that a client's program declares. A `ScheduleLoop` runs each. */
 export class ClientSchedules {
   /** The loops by the controller that ends each. */
-  readonly #loops = new Map<AbortController, { running: Promise<void>; graceMs: number }>();
-  /** Names of the schedules that the program has not ended. */
-  readonly #names = new Set<string>();
+  readonly #loops = new Map<AbortController, RunningLoop>();
   #declaring = Promise.resolve();
 
   constructor(private readonly options: ClientSchedulesOptions) {}
@@ -53,8 +57,8 @@ export class ClientSchedules {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
+    if (this.#isDeclared(name)) logger.warn(DECLARED_TWICE, { schedule: name });
     const end = new AbortController();
-    this.#warnOfDuplicate(name, end.signal);
     const local = { definition: rules, job, stopping: end.signal };
     const onRetry = (error: unknown) => {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
@@ -90,7 +94,7 @@ export class ClientSchedules {
       .catch((error: unknown) => end.signal.aborted || onRetry(error));
     this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
     const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, { running, graceMs: rules.graceMs });
+    this.#loops.set(end, { name, graceMs: rules.graceMs, running });
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
@@ -105,10 +109,9 @@ export class ClientSchedules {
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
 
-  #warnOfDuplicate(schedule: string, ended: AbortSignal): void {
-    if (this.#names.has(schedule)) this.options.logger.warn(DECLARED_TWICE, { schedule });
-    this.#names.add(schedule);
-    ended.addEventListener("abort", () => this.#names.delete(schedule));
+  /** An ended schedule does not count, although its last job may still run. */
+  #isDeclared(name: string): boolean {
+    return [...this.#loops].some(([end, loop]) => loop.name === name && !end.signal.aborted);
   }
 
   #defaultZone(schedule: string): string {

@@ -107,8 +107,11 @@ test("a schedule's second declaration logs a warning, unless the first has ended
   end();
   declare();
   expect(warnings).toEqual([]);
-  declare();
+  const endDuplicate = declare();
   expect(warnings).toEqual([[expect.stringContaining("declared twice"), { schedule: "twice" }]]);
+  endDuplicate();
+  declare();
+  expect(warnings).toHaveLength(2);
 });
 
 test("attach in the background returns a process without a name or grants, and refuses a wait", async () => {

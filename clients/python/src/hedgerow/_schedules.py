@@ -28,8 +28,8 @@ class Schedules:
         """Seconds for which a job may delay the client's close."""
         self._calls = calls
         self._group = BackgroundGroup()
-        self._stop_signals: dict[str, Signal] = {}
-        """The signal of the newest running schedule of each name."""
+        self._names: dict[Signal, str] = {}
+        """The name of each running schedule, by the signal that stops it."""
         self._last: Schedule | None = None
         """The schedule that `start` has returned last."""
 
@@ -58,17 +58,15 @@ class Schedules:
         await self._group.close(None)
 
     async def _run(self, name: str, schedule: Schedule, stopping: Signal) -> None:
-        earlier = self._stop_signals.get(name)
-        if earlier is not None and not earlier.is_set():
+        if any(other == name and not signal.is_set() for signal, other in self._names.items()):
             logger.warning(
                 "schedule %r is declared twice in this client, and either job may run: give each job its own name", name
             )
-        self._stop_signals[name] = stopping
+        self._names[stopping] = name
         try:
             await schedule.run(stopping)
         finally:
-            if self._stop_signals.get(name) is stopping:
-                del self._stop_signals[name]
+            del self._names[stopping]
 
 
 def build_run_request(

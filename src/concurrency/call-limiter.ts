@@ -39,12 +39,37 @@ interface Work {
   readonly reject: (error: Error) => void;
 }
 
-interface QueuedCall extends Work, Expiring {
-  next: QueuedCall | null;
-  isOver: boolean;
-  /** Fails the call when its caller cancels or the node stops. */
-  readonly cancel: () => void;
+/** A waiting call. It has methods instead of closures, since tens of thousands may wait. */
+class QueuedCall implements Expiring {
+  readonly deadline: number;
+  next: QueuedCall | null = null;
+  isOver = false;
   readonly unfollow: (() => void) | undefined;
+
+  constructor(
+    private readonly operation: Operation,
+    readonly work: Work,
+    private readonly leave: (call: QueuedCall) => void,
+  ) {
+    const { deadline, timeoutMs, callerSignal } = operation;
+    this.deadline =
+      deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs;
+    this.unfollow = callerSignal && onAbort(callerSignal, () => this.cancel());
+  }
+
+  expire(): void {
+    this.#fail(notStartedError(this.operation));
+  }
+
+  /** Fails the call when its caller cancels or the node stops. */
+  cancel(): void {
+    this.#fail(this.operation.ended ?? notStartedError(this.operation));
+  }
+
+  #fail(error: HedgerowError): void {
+    this.leave(this);
+    this.work.reject(error);
+  }
 }
 
 /**
@@ -136,30 +161,16 @@ export class CallLimiter {
   }
 
   #push(operation: Operation, work: Work): void {
-    const { callerSignal, deadline, timeoutMs } = operation;
-    const fail = (error: HedgerowError) => {
-      this.#leave(call);
-      work.reject(error);
-    };
-    const cancel = () => fail(operation.ended ?? notStartedError(operation));
-    const call: QueuedCall = {
-      ...work,
-      next: null,
-      isOver: false,
-      deadline: deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs,
-      expire: () => fail(notStartedError(operation)),
-      cancel,
-      unfollow: callerSignal && onAbort(callerSignal, cancel),
-    };
+    const call = new QueuedCall(operation, work, this.#leave);
     if (this.#last === null) this.#first = call;
     else this.#last.next = call;
     this.#last = call;
     this.#waiting++;
-    this.#waitingBytes += call.bytes;
+    this.#waitingBytes += work.bytes;
     this.#deadlines.add(call);
   }
 
-  #leave(call: QueuedCall): void {
+  readonly #leave = (call: QueuedCall): void => {
     call.isOver = true;
     // Unlinks ended calls, whose data would otherwise stay in memory until another call is queued.
     for (let first = this.#first; first?.isOver === true; first = this.#first) {
@@ -168,10 +179,10 @@ export class CallLimiter {
     }
     if (this.#first === null) this.#last = null;
     this.#waiting--;
-    this.#waitingBytes -= call.bytes;
+    this.#waitingBytes -= call.work.bytes;
     this.#deadlines.delete(call);
     call.unfollow?.();
-  }
+  };
 
   /** Starts waiting calls in FIFO order. Each call runs to its first await before the next one starts. */
   async #startNext(): Promise<void> {
@@ -187,7 +198,7 @@ export class CallLimiter {
         call.expire();
       } else {
         this.#leave(call);
-        this.#start(call);
+        this.#start(call.work);
       }
       await null;
     }
@@ -196,7 +207,7 @@ export class CallLimiter {
 
   /** The first waiting call, if it may start. */
   #next(): QueuedCall | null {
-    return this.#first !== null && this.#fits(this.#first.bytes) ? this.#first : null;
+    return this.#first !== null && this.#fits(this.#first.work.bytes) ? this.#first : null;
   }
 
   /** Whether one more call is within the limits. A large call may run alone. */

@@ -79,8 +79,9 @@ describeTimed("the first run", () => {
       const folder = await temporaryFolder();
       const stopwatch = new Stopwatch();
       const clone = join(folder, "clone");
-      const cloned = Bun.spawnSync(["git", "clone", "--quiet", ROOT, clone]);
-      expect(cloned.exitCode, cloned.stderr.toString()).toBe(0);
+      const git = ["git", "-c", "advice.detachedHead=false"];
+      const cloned = Bun.spawnSync([...git, "clone", "--quiet", ROOT, clone]);
+      expect(cloned.stderr.toString()).toBe("");
       const argv = [process.execPath, "run", "dev", ...portFlags()];
       await using dev = new TerminalProgram(argv, clone);
       await dev.shows(/q quit/);

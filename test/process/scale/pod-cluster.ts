@@ -96,12 +96,15 @@ export class PodCluster implements AsyncDisposable {
     return Promise.all(this.nodes.map((node) => node.metric("hedgerow_shards_held")));
   }
 
-  /** Publishes at a node, and waits until each subscriber has the message. */
-  async publishAt(node: Node): Promise<void> {
+  /** Publishes at a node, and waits until each subscriber has the message. With `allowsGap`, a later gap counts too. */
+  async publishAt(node: Node, { allowsGap = false } = {}): Promise<void> {
     const text = `message ${++this.#messages}`;
+    const gapsBefore = new Map(this.services.map((service) => [service, service.gaps]));
+    const isNotified = (service: PodService) =>
+      service.messages.includes(text) || (allowsGap && service.gaps !== gapsBefore.get(service));
     const answer = await node.call("Publish", { messages: [{ topic: TOPIC, data: btoa(text) }] });
     if (!answer.ok) throw new Error(`publish at ${node.address}: ${answer.message}`);
-    const lacking = () => this.services.filter(({ messages }) => !messages.includes(text));
+    const lacking = () => this.services.filter((service) => !isNotified(service));
     await until(() => lacking().length === 0).catch(() => {
       const services = lacking().map((each) => `${each.node.address} (${each.gaps} gaps)`);
       throw new Error(`${services} lack the message of ${node.address}: ${this.problems}`);

@@ -27,6 +27,7 @@ describeWithPostgres(
         await using pooler = isPooled ? await PgBouncer.start(server, { settings: POOLER }) : null;
         await using pods = await PodCluster.start((pooler ?? server).url, NODES);
         const leader = await pods.leader();
+        await pods.publishAt(leader, { allowsGap: true });
         const startGaps = await pods.takeStartGaps();
         await pods.publishAt(leader);
 

@@ -109,8 +109,9 @@ func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
 	var log logRecorder
 	client := must(hedgerow.Connect(hedgerow.Config{Addresses: addresses, Token: token, Logger: log.config().Logger}))
 	defer client.Close()
+	job := func(context.Context, hedgerow.Run) error { return nil }
 	declare := func(ctx context.Context, cron string) {
-		go client.Schedule(ctx, "declared-again", cron, func(context.Context, hedgerow.Run) error { return nil })
+		go client.Schedule(ctx, "declared-again", cron, job)
 		until(t, "the schedule is declared", func() bool {
 			return slices.ContainsFunc(must(client.Schedules(ctx)), func(each *hedgerow.ScheduleStatus) bool {
 				return each.Name == "declared-again" && each.Cron == cron
@@ -121,6 +122,7 @@ func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
 	declare(first, "1 2 29 2 *")
 	end()
 	declare(ctx, "2 2 29 2 *")
+	expect(t, client.Schedule(first, "declared-again", "1 2 29 2 *", job), nil) // its goroutine may start after its end
 	expect(t, log.count("declared twice"), 0)
 	duplicate, endDuplicate := context.WithCancel(ctx)
 	declare(duplicate, "3 2 29 2 *")

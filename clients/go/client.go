@@ -73,8 +73,8 @@ type Client struct {
 	logTime   logTime
 	publisher *publisher
 	ephemeral ephemeralLock
+	schedules scheduleSet
 	claims    sync.Map // the set of each *claim that is neither lost nor released
-	schedules sync.Map // the context of each running *schedule
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
 	// The set of each open *recordSender.
 	spillWriters sync.Map

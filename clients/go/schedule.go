@@ -9,6 +9,7 @@ import (
 	"math"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -76,9 +77,38 @@ type schedule struct {
 	catchUp              bool
 }
 
+// scheduleSet holds the running schedules of a client.
+type scheduleSet struct {
+	mu       sync.Mutex
+	contexts map[*schedule]context.Context
+}
+
+// add adds s, and reports whether another schedule has its name. Ended schedules do not count.
+func (set *scheduleSet) add(ctx context.Context, s *schedule) (isDuplicate bool) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	if set.contexts == nil {
+		set.contexts = map[*schedule]context.Context{}
+	}
+	set.contexts[s] = ctx
+	for other, otherCtx := range set.contexts {
+		if other != s && other.name == s.name && !hasEnded(otherCtx) {
+			return !hasEnded(ctx)
+		}
+	}
+	return false
+}
+
+func (set *scheduleSet) remove(s *schedule) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	delete(set.contexts, s)
+}
+
 // Schedule runs job at each time of a cron expression, such as "30 2 * * *" or "@every 30s", in one of the processes
 // that declare the schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the
-// schedule ends. A panic in job fails the attempt, and is logged with its stack.
+// schedule ends. A panic in job fails the attempt, and is logged with its stack. If this client already runs a
+// schedule with this name, Schedule logs a warning, and either job may run.
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
 // returns and logs an error if its first request is refused, for example for a wrong expression. It logs warnings and
@@ -126,21 +156,11 @@ func (s *schedule) check() error {
 	return nil
 }
 
-// isDuplicate reports whether another schedule of the client has the same name, and has not ended.
-func (s *schedule) isDuplicate() bool {
-	for key, ctx := range s.client.schedules.Range {
-		if other := key.(*schedule); other != s && other.name == s.name && !hasEnded(ctx.(context.Context)) {
-			return true
-		}
-	}
-	return false
-}
-
 // run requests one attempt after another.
 func (s *schedule) run(ctx context.Context) error {
-	s.client.schedules.Store(s, ctx)
-	defer s.client.schedules.Delete(s)
-	if s.isDuplicate() {
+	isDuplicate := s.client.schedules.add(ctx, s)
+	defer s.client.schedules.remove(s)
+	if isDuplicate {
 		s.logger.Warn("a schedule is declared twice in this client, and either job may run: give each job its own name")
 	}
 	var previous *pb.AcquireRunResponse

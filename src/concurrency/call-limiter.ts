@@ -34,7 +34,7 @@ const MAX_WAIT_FRACTION = 0.9;
 /** A call's function, and the callbacks that settle its promise. */
 interface Work {
   readonly bytes: number;
-  readonly work: () => Promise<unknown>;
+  readonly run: () => Promise<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
 }
@@ -49,7 +49,7 @@ class QueuedCall implements Expiring {
   constructor(
     private readonly operation: Operation,
     readonly work: Work,
-    private readonly leave: (call: QueuedCall) => void,
+    private readonly onFailed: (call: QueuedCall) => void,
   ) {
     const { deadline, timeoutMs, callerSignal } = operation;
     this.deadline =
@@ -67,7 +67,7 @@ class QueuedCall implements Expiring {
   }
 
   #fail(error: HedgerowError): void {
-    this.leave(this);
+    this.onFailed(this);
     this.work.reject(error);
   }
 }
@@ -113,9 +113,9 @@ export class CallLimiter {
   ): Promise<T> {
     return new Promise<unknown>((resolve, reject) => {
       operation.check();
-      if (this.#mayStartNow(bytes)) return this.#start({ bytes, work, resolve, reject });
+      if (this.#mayStartNow(bytes)) return this.#start({ bytes, run: work, resolve, reject });
       this.#checkCapacity(operation, bytes);
-      this.#push(operation, { bytes, work: bind(work), resolve, reject });
+      this.#push(operation, { bytes, run: bind(work), resolve, reject });
       void this.#startNext();
     }) as Promise<T>;
   }
@@ -126,7 +126,7 @@ export class CallLimiter {
     return isFirst && this.#fits(bytes) && this.#budget.hasTime();
   }
 
-  #start({ work, bytes, resolve, reject }: Work): void {
+  #start({ run, bytes, resolve, reject }: Work): void {
     this.#running++;
     this.#runningBytes += bytes;
     const end = () => {
@@ -136,7 +136,7 @@ export class CallLimiter {
     };
     let running: Promise<unknown>;
     try {
-      running = work();
+      running = run();
     } catch (error) {
       running = Promise.reject(error as Error);
     }

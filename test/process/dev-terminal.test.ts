@@ -81,7 +81,7 @@ describeTimed("the first run", () => {
       const clone = join(folder, "clone");
       const git = ["git", "-c", "advice.detachedHead=false"];
       const cloned = Bun.spawnSync([...git, "clone", "--quiet", ROOT, clone]);
-      expect(cloned.stderr.toString()).toBe("");
+      expect([cloned.exitCode, cloned.stderr.toString()]).toEqual([0, ""]);
       const argv = [process.execPath, "run", "dev", ...portFlags()];
       await using dev = new TerminalProgram(argv, clone);
       await dev.shows(/q quit/);

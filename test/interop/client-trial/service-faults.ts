@@ -46,13 +46,11 @@ async function expectUndisturbed(
   const has = (event: "began" | "ended") =>
     eventsOf(driver.events, event).some((each) => each.name === name);
   // The work lasts until the lock is lost. In Go the call's timeout would end it too.
-  void driver.call("Lock", { name, leaseMs: LEASE_MS, windDownMs: 1 }, 600_000);
+  const locking = driver.call("Lock", { name, leaseMs: LEASE_MS, windDownMs: 1 }, 600_000);
   await trial.until("the driver holds a second lock", () => has("began"));
   const errors = await act();
-  expect({ errors, isLockLost: has("ended") }, `${during}: ${driver.report}`).toEqual({
-    errors: [],
-    isLockLost: false,
-  });
+  const loss = has("ended") ? await locking : null;
+  expect({ errors, loss }, `${during}: ${driver.report}`).toEqual({ errors: [], loss: null });
 }
 
 const rollout: Fault = (trial, holder) =>

@@ -5864,15 +5864,15 @@ var MAX_WAIT_FRACTION = 0.9;
 class QueuedCall {
   operation;
   work;
-  leave;
+  onFailed;
   deadline;
   next = null;
   isOver = false;
   unfollow;
-  constructor(operation, work, leave) {
+  constructor(operation, work, onFailed) {
     this.operation = operation;
     this.work = work;
-    this.leave = leave;
+    this.onFailed = onFailed;
     const { deadline, timeoutMs, callerSignal } = operation;
     this.deadline = deadline === Infinity ? Infinity : deadline - (1 - MAX_WAIT_FRACTION) * timeoutMs;
     this.unfollow = callerSignal && onAbort(callerSignal, () => this.cancel());
@@ -5884,7 +5884,7 @@ class QueuedCall {
     this.#fail(this.operation.ended ?? notStartedError(this.operation));
   }
   #fail(error) {
-    this.leave(this);
+    this.onFailed(this);
     this.work.reject(error);
   }
 }
@@ -5915,9 +5915,9 @@ class CallLimiter {
     return new Promise((resolve, reject) => {
       operation.check();
       if (this.#mayStartNow(bytes))
-        return this.#start({ bytes, work, resolve, reject });
+        return this.#start({ bytes, run: work, resolve, reject });
       this.#checkCapacity(operation, bytes);
-      this.#push(operation, { bytes, work: bind(work), resolve, reject });
+      this.#push(operation, { bytes, run: bind(work), resolve, reject });
       this.#startNext();
     });
   }
@@ -5925,7 +5925,7 @@ class CallLimiter {
     const isFirst = this.#waiting === 0 && !this.#isStarting;
     return isFirst && this.#fits(bytes) && this.#budget.hasTime();
   }
-  #start({ work, bytes, resolve, reject }) {
+  #start({ run, bytes, resolve, reject }) {
     this.#running++;
     this.#runningBytes += bytes;
     const end = () => {
@@ -5936,7 +5936,7 @@ class CallLimiter {
     };
     let running;
     try {
-      running = work();
+      running = run();
     } catch (error) {
       running = Promise.reject(error);
     }

@@ -109,7 +109,7 @@ export class ClientSchedules {
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
 
-  /** An ended schedule does not count, although its last job may still run. */
+  /** Whether this client runs a schedule with this name. The last job of an ended schedule does not count. */
   #isDeclared(name: string): boolean {
     return [...this.#loops].some(([end, loop]) => loop.name === name && !end.signal.aborted);
   }

@@ -492,7 +492,8 @@ class Cluster:
         expression or token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in
         the background. `cron` may be an interval such as `@every 30s`, and its day `L` is a month's last. With these
         two the schedule logs warnings and waits while a node has a release before 0.6.0. It does the same while its
-        name is outside the token's scope.
+        name is outside the token's scope. If this client already runs a schedule with this name, it logs a warning, and
+        either job may run.
 
         Example:
             cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")

@@ -372,9 +372,6 @@ def snake_case(fields: Json) -> Json:
 
 
 simulation.install()
-# The package imports its modules on first use. On free-threaded Python, a thread that does so may look idle.
-for exported in hedgerow.__all__:
-    getattr(hedgerow, exported)
 logging.getLogger("hedgerow").setLevel(logging.INFO)
 if not USES_THREADS:
     loop = asyncio.new_event_loop()

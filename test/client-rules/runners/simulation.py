@@ -6,6 +6,7 @@ import math
 import os
 import queue
 import selectors
+import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -73,7 +74,8 @@ def _take(parts: "queue.SimpleQueue[Json | None]", deadline: float) -> Json:
 def _wait_until_idle() -> None:
     """Returns when all other threads have slept through two readings of their states.
 
-    Each reading releases the GIL. So a thread that only waited for the GIL has woken in between.
+    Each reading releases the GIL. So a thread that only waited for the GIL has woken in between. Without a GIL, a
+    thread may sleep while it stops all others, as for a garbage collection. `_current_frames` waits for that stop.
     """
     previous, pause = None, 0.0001
     while (switches := _context_switches()) is None or switches != previous:
@@ -81,6 +83,8 @@ def _wait_until_idle() -> None:
         if switches is None:
             time.sleep(pause)
             pause = min(2 * pause, 0.002)
+        else:
+            sys._current_frames()
 
 
 def _context_switches() -> dict[str, bytes] | None:

@@ -60,7 +60,7 @@ export class LogWriter {
     this.#directLimiter = new CallLimiter(runtime.clock, shutdown);
   }
 
-  put(key: string, value: string, options: PutOptions = {}): Promise<PutResult> {
+  put(key: string, value: string, options: PutOptions): Promise<PutResult> {
     const changes = [{ key, value, mark: markFor("put", options) }];
     return this.#write("put", changes, conditionsOn(key, options), options);
   }

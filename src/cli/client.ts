@@ -1,14 +1,11 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
-import { type CallOptions, type Interceptor, makeAnyClient } from "@connectrpc/connect";
-import { createClient, type HedgerowClient } from "../client/client.ts";
+import type { CallOptions, Interceptor } from "@connectrpc/connect";
+import { createClient, type HedgerowClient, type ProtocolClient } from "../client/client.ts";
+import { protocolClientOf } from "../client/protocol-client.ts";
 import { FetchFailure, isBareTimeout } from "../client/transport/connection.ts";
 import type { ClientOptions } from "../client/client-options.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
-import {
-  HedgerowService,
-  type StatusRequestSchema,
-  type StatusResponse,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { StatusRequestSchema, StatusResponse } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { openTracer } from "../node/tracing.ts";
 import { silentLogger } from "../observe/logger.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
@@ -50,7 +47,7 @@ interface Calls extends ServerChoice {
 export async function withClient<T>(
   context: CliContext,
   { timeout, once = false, ...choice }: Calls,
-  use: (client: HedgerowClient) => Promise<T>,
+  use: (client: ProtocolClient) => Promise<T>,
 ): Promise<T> {
   const { clock } = context.runtime;
   const deadline = clock.now() + timeout;
@@ -85,7 +82,7 @@ export async function withClient<T>(
 export async function withBulkClient<T>(
   context: CliContext,
   { timeout, ...choice }: Omit<Calls, "once">,
-  use: (client: HedgerowClient) => Promise<T>,
+  use: (client: ProtocolClient) => Promise<T>,
 ): Promise<T> {
   const settings = { timeoutMs: Math.min(timeout, MAX_STREAM_TIMEOUT_MS), signal: context.stop };
   await using servers = await OpenServers.open(context, choice);
@@ -113,12 +110,12 @@ export function withWholeTime(error: unknown, whole: string): unknown {
 }
 
 /** Returns a client that uses these settings as defaults for its calls. */
-function withSettings(client: HedgerowClient, settings: () => CallOptions): HedgerowClient {
+function withSettings(client: ProtocolClient, settings: () => CallOptions): ProtocolClient {
   const callOf = ({ localName }: DescMethod) => {
     const call = client[localName as "status"];
     return (request: object, options?: CallOptions) => call(request, { ...settings(), ...options });
   };
-  return makeAnyClient(HedgerowService, callOf) as HedgerowClient;
+  return protocolClientOf(callOf);
 }
 
 /** Status of the server; null if no node responds in time. Throws `unauthenticated`. */
@@ -173,7 +170,7 @@ export class OpenServers implements AsyncDisposable {
     return servers;
   }
 
-  client(options: Partial<ClientOptions> = {}): HedgerowClient {
+  client(options: Partial<ClientOptions> = {}): ProtocolClient {
     return createClient({
       addresses: this.urls,
       graceMs: GRACE_MS,

@@ -1,11 +1,36 @@
 import type { Client } from "@connectrpc/connect";
-import type { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ActorService, HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
 /** The client calls the batch methods by itself. */
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
 
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 export type HedgerowClient = Methods & MethodExamples;
+
+/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of `ActorService`. */
+export type ProtocolClient = HedgerowClient & ActorMethods & ActorMethodExamples;
+
+type ActorMethods = Client<typeof ActorService>;
+
+type ActorMethodExamples = {
+  /**
+   * @example
+   * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
+   */
+  getActor: ActorMethods["getActor"];
+  /**
+   * @example
+   * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
+   *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
+   * }
+   */
+  changeAlarm: ActorMethods["changeAlarm"];
+  /**
+   * @example
+   * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
+   */
+  eraseActor: ActorMethods["eraseActor"];
+};
 
 /** Adds an example to each method's description, which comes from the schema. */
 type MethodExamples = {

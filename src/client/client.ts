@@ -1,12 +1,13 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { type CallOptions, makeAnyClient } from "@connectrpc/connect";
+import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError, usageError } from "../errors.ts";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { stderrLogger } from "../observe/format.ts";
 import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
-import type { HedgerowClient } from "./api.ts";
+import type { HedgerowClient, ProtocolClient } from "./api.ts";
+import { type Call, protocolClientOf } from "./protocol-client.ts";
 import { Calls } from "./transport/calls.ts";
 import { reopenedWhenRefused } from "./transport/resumed-stream.ts";
 import { BATCH_METHODS } from "./transport/sharing/call-kinds.ts";
@@ -16,7 +17,7 @@ import { watchPrefix } from "./transport/watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./client-options.ts";
 import { RequestChecker } from "./transport/request-checker.ts";
 
-export type { HedgerowClient };
+export type { HedgerowClient, ProtocolClient };
 
 /**
  * Creates a client for browsers, Node, Deno and Bun. All errors are HedgerowErrors. Leaving a stream by `break` or
@@ -37,14 +38,14 @@ export type { HedgerowClient };
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });
  * await client.put({ key: "greeting", value: "hello" });
  */
-export function createClient(options: ClientOptions): HedgerowClient {
+export function createClient(options: ClientOptions): ProtocolClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
   const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
-  return makeAnyClient(HedgerowService, (method) => {
+  return protocolClientOf((method) => {
     const call: Call | null = Reflect.get(client, method.localName) ?? null;
     return call !== null && givesStream(method) ? leavable(call) : call;
-  }) as HedgerowClient;
+  });
 }
 
 function givesStream({ methodKind }: DescMethod): boolean {
@@ -59,16 +60,13 @@ function leavable(call: Call): Call {
     );
 }
 
-export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): HedgerowClient {
+export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): ProtocolClient {
   const functions = (method: DescMethod) =>
     BATCH_METHODS.includes(method)
       ? null
       : checked(checker, method, functionOf(calls, clock, method));
-  return makeAnyClient(HedgerowService, functions) as HedgerowClient;
+  return protocolClientOf(functions);
 }
-
-// biome-ignore lint/suspicious/noExplicitAny: the type of HedgerowClient says what each method takes and returns.
-type Call = (request: any, options: CallOptions) => any;
 
 function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
   return (request, options) => {

@@ -124,7 +124,7 @@ export type {
 } from "../api/schedules.ts";
 export { attach } from "./attach.ts";
 export type { AttachOptions } from "./attach-options.ts";
-export { createClient, type HedgerowClient } from "./client.ts";
+export { createClient, type HedgerowClient, type ProtocolClient } from "./client.ts";
 export { connect } from "./connect.ts";
 export type { ConnectOptions, ConnectTls } from "./connect-options.ts";
 export type { ClientOptions } from "./client-options.ts";

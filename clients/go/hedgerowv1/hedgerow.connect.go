@@ -24,6 +24,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// HedgerowServiceName is the fully-qualified name of the HedgerowService service.
 	HedgerowServiceName = "hedgerow.v1.HedgerowService"
+	// ActorServiceName is the fully-qualified name of the ActorService service.
+	ActorServiceName = "hedgerow.v1.ActorService"
 )
 
 // These constants are the fully-qualified names of the RPCs defined in this package. They're
@@ -238,6 +240,13 @@ const (
 	// HedgerowServiceLookUpSharderProcedure is the fully-qualified name of the HedgerowService's
 	// LookUpSharder RPC.
 	HedgerowServiceLookUpSharderProcedure = "/hedgerow.v1.HedgerowService/LookUpSharder"
+	// ActorServiceGetActorProcedure is the fully-qualified name of the ActorService's GetActor RPC.
+	ActorServiceGetActorProcedure = "/hedgerow.v1.ActorService/GetActor"
+	// ActorServiceChangeAlarmProcedure is the fully-qualified name of the ActorService's ChangeAlarm
+	// RPC.
+	ActorServiceChangeAlarmProcedure = "/hedgerow.v1.ActorService/ChangeAlarm"
+	// ActorServiceEraseActorProcedure is the fully-qualified name of the ActorService's EraseActor RPC.
+	ActorServiceEraseActorProcedure = "/hedgerow.v1.ActorService/EraseActor"
 )
 
 // HedgerowServiceClient is a client for the hedgerow.v1.HedgerowService service.
@@ -3128,4 +3137,174 @@ func (UnimplementedHedgerowServiceHandler) Detach(context.Context, *DetachReques
 
 func (UnimplementedHedgerowServiceHandler) LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.LookUpSharder is not implemented"))
+}
+
+// ActorServiceClient is a client for the hedgerow.v1.ActorService service.
+type ActorServiceClient interface {
+	// Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+	GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error)
+	// Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+	// node stores the change.
+	//
+	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+	//   - `no_handler`: the owner's service declares no alarm with the name to set.
+	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+	//     Call GetActor and decide again.
+	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
+	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	//
+	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+	//
+	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	// - Any other error: the actor may be partly erased. Repeat the call.
+	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
+}
+
+// NewActorServiceClient constructs a client for the hedgerow.v1.ActorService service. By default,
+// it uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and
+// sends uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC()
+// or connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewActorServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) ActorServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	actorServiceMethods := File_hedgerow_v1_hedgerow_proto.Services().ByName("ActorService").Methods()
+	return &actorServiceClient{
+		getActor: connect.NewClient[GetActorRequest, GetActorResponse](
+			httpClient,
+			baseURL+ActorServiceGetActorProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("GetActor")),
+			connect.WithClientOptions(opts...),
+		),
+		changeAlarm: connect.NewClient[ChangeAlarmRequest, ChangeAlarmResponse](
+			httpClient,
+			baseURL+ActorServiceChangeAlarmProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("ChangeAlarm")),
+			connect.WithClientOptions(opts...),
+		),
+		eraseActor: connect.NewClient[EraseActorRequest, EraseActorResponse](
+			httpClient,
+			baseURL+ActorServiceEraseActorProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("EraseActor")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// actorServiceClient implements ActorServiceClient.
+type actorServiceClient struct {
+	getActor    *connect.Client[GetActorRequest, GetActorResponse]
+	changeAlarm *connect.Client[ChangeAlarmRequest, ChangeAlarmResponse]
+	eraseActor  *connect.Client[EraseActorRequest, EraseActorResponse]
+}
+
+// GetActor calls hedgerow.v1.ActorService.GetActor.
+func (c *actorServiceClient) GetActor(ctx context.Context, req *GetActorRequest) (*GetActorResponse, error) {
+	response, err := c.getActor.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ChangeAlarm calls hedgerow.v1.ActorService.ChangeAlarm.
+func (c *actorServiceClient) ChangeAlarm(ctx context.Context, req *ChangeAlarmRequest) (*ChangeAlarmResponse, error) {
+	response, err := c.changeAlarm.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// EraseActor calls hedgerow.v1.ActorService.EraseActor.
+func (c *actorServiceClient) EraseActor(ctx context.Context, req *EraseActorRequest) (*EraseActorResponse, error) {
+	response, err := c.eraseActor.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ActorServiceHandler is an implementation of the hedgerow.v1.ActorService service.
+type ActorServiceHandler interface {
+	// Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+	GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error)
+	// Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+	// node stores the change.
+	//
+	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+	//   - `no_handler`: the owner's service declares no alarm with the name to set.
+	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+	//     Call GetActor and decide again.
+	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
+	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	//
+	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+	//
+	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	// - Any other error: the actor may be partly erased. Repeat the call.
+	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
+}
+
+// NewActorServiceHandler builds an HTTP handler from the service implementation. It returns the
+// path on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	actorServiceMethods := File_hedgerow_v1_hedgerow_proto.Services().ByName("ActorService").Methods()
+	actorServiceGetActorHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceGetActorProcedure,
+		svc.GetActor,
+		connect.WithSchema(actorServiceMethods.ByName("GetActor")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceChangeAlarmHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceChangeAlarmProcedure,
+		svc.ChangeAlarm,
+		connect.WithSchema(actorServiceMethods.ByName("ChangeAlarm")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceEraseActorHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceEraseActorProcedure,
+		svc.EraseActor,
+		connect.WithSchema(actorServiceMethods.ByName("EraseActor")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/hedgerow.v1.ActorService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case ActorServiceGetActorProcedure:
+			actorServiceGetActorHandler.ServeHTTP(w, r)
+		case ActorServiceChangeAlarmProcedure:
+			actorServiceChangeAlarmHandler.ServeHTTP(w, r)
+		case ActorServiceEraseActorProcedure:
+			actorServiceEraseActorHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedActorServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedActorServiceHandler struct{}
+
+func (UnimplementedActorServiceHandler) GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.GetActor is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.ChangeAlarm is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.EraseActor is not implemented"))
 }

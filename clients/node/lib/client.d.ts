@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" />
 import { Interceptor, Client } from '@connectrpc/connect';
 export { CallOptions } from '@connectrpc/connect';
-import { GenMessage, GenEnum, GenService, GenFile } from '@bufbuild/protobuf/codegenv2';
+import { GenMessage, GenService, GenEnum, GenFile } from '@bufbuild/protobuf/codegenv2';
 import { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { Message } from '@bufbuild/protobuf';
 
@@ -1657,7 +1657,7 @@ type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Re
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
 /** The methods of an actor, by name. */
-interface ActorMethods<State, AlarmName extends string = string> {
+interface ActorMethods$1<State, AlarmName extends string = string> {
     readonly [name: string]: {
         (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
@@ -1665,7 +1665,7 @@ interface ActorMethods<State, AlarmName extends string = string> {
     };
 }
 /** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
-interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
+interface Actor<State extends object, Methods = ActorMethods$1<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
     /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
     readonly prefix: string;
     /** The methods that callers can use, each declared with `method`. */
@@ -2096,7 +2096,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * });
  * await attach("http://127.0.0.1:9090", { actors: [Counter] });
  */
-declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
+declare function actor<State extends object, Methods extends ActorMethods$1<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
@@ -5867,6 +5867,186 @@ type RetryAlarmsResponse = Message<"hedgerow.v1.RetryAlarmsResponse"> & {
  */
 declare const RetryAlarmsResponseSchema: GenMessage<RetryAlarmsResponse>;
 /**
+ * @generated from message hedgerow.v1.GetActorRequest
+ */
+type GetActorRequest = Message<"hedgerow.v1.GetActorRequest"> & {
+    /**
+     * The actor's whole key, such as `subs/1`.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+};
+/**
+ * Describes the message hedgerow.v1.GetActorRequest.
+ * Use `create(GetActorRequestSchema)` to create a new message.
+ */
+declare const GetActorRequestSchema: GenMessage<GetActorRequest>;
+/**
+ * @generated from message hedgerow.v1.GetActorResponse
+ */
+type GetActorResponse = Message<"hedgerow.v1.GetActorResponse"> & {
+    /**
+     * The newest version of the state. Absent if the key has no state.
+     *
+     * @generated from field: hedgerow.v1.Entry state = 1;
+     */
+    state?: Entry | undefined;
+    /**
+     * The alarm without a name first, then the named alarms.
+     *
+     * @generated from field: repeated hedgerow.v1.AlarmStatus alarms = 2;
+     */
+    alarms: AlarmStatus[];
+    /**
+     * Address of the key's owner, as the called node knows it. Empty if the key has no owner.
+     *
+     * @generated from field: string owner = 3;
+     */
+    owner: string;
+};
+/**
+ * Describes the message hedgerow.v1.GetActorResponse.
+ * Use `create(GetActorResponseSchema)` to create a new message.
+ */
+declare const GetActorResponseSchema: GenMessage<GetActorResponse>;
+/**
+ * @generated from message hedgerow.v1.ChangeAlarmRequest
+ */
+type ChangeAlarmRequest = Message<"hedgerow.v1.ChangeAlarmRequest"> & {
+    /**
+     * The actor's whole key, such as `subs/1`.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * Empty: the alarm without a name.
+     *
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * Exactly one is required.
+     *
+     * @generated from oneof hedgerow.v1.ChangeAlarmRequest.change
+     */
+    change: {
+        /**
+         * True gives a failed alarm new attempts, and ends the pause of an alarm that awaits its next attempt. An alarm
+         * that has not failed keeps its time.
+         *
+         * @generated from field: bool retry = 3;
+         */
+        value: boolean;
+        case: "retry";
+    } | {
+        /**
+         * Creates or replaces the alarm, which fires at this time. Its count of attempts starts again.
+         *
+         * @generated from field: google.protobuf.Timestamp set = 4;
+         */
+        value: Timestamp;
+        case: "set";
+    } | {
+        /**
+         * True removes the alarm.
+         *
+         * @generated from field: bool cancel = 5;
+         */
+        value: boolean;
+        case: "cancel";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.ChangeAlarmRequest.
+ * Use `create(ChangeAlarmRequestSchema)` to create a new message.
+ */
+declare const ChangeAlarmRequestSchema: GenMessage<ChangeAlarmRequest>;
+/**
+ * @generated from message hedgerow.v1.ChangeAlarmResponse
+ */
+type ChangeAlarmResponse = Message<"hedgerow.v1.ChangeAlarmResponse"> & {
+    /**
+     * Whether the call has changed the alarm. False for a retry of an alarm that has not failed, and for a retry or
+     * cancellation of an alarm that is gone since it has `fired`.
+     *
+     * @generated from field: bool changed = 1;
+     */
+    changed: boolean;
+    /**
+     * Whether an attempt that ran when the call arrived has fired the alarm meanwhile. The call has then applied to the
+     * alarm that this attempt's handler left, such as next month's.
+     *
+     * @generated from field: bool fired = 2;
+     */
+    fired: boolean;
+    /**
+     * The alarm as it was just before the change. Absent if there was none.
+     *
+     * @generated from field: hedgerow.v1.AlarmStatus previous = 3;
+     */
+    previous?: AlarmStatus | undefined;
+    /**
+     * The alarm after the change. Absent if there is none.
+     *
+     * @generated from field: hedgerow.v1.AlarmStatus alarm = 4;
+     */
+    alarm?: AlarmStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.ChangeAlarmResponse.
+ * Use `create(ChangeAlarmResponseSchema)` to create a new message.
+ */
+declare const ChangeAlarmResponseSchema: GenMessage<ChangeAlarmResponse>;
+/**
+ * @generated from message hedgerow.v1.EraseActorRequest
+ */
+type EraseActorRequest = Message<"hedgerow.v1.EraseActorRequest"> & {
+    /**
+     * The actor's whole key, such as `subs/1`.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+};
+/**
+ * Describes the message hedgerow.v1.EraseActorRequest.
+ * Use `create(EraseActorRequestSchema)` to create a new message.
+ */
+declare const EraseActorRequestSchema: GenMessage<EraseActorRequest>;
+/**
+ * @generated from message hedgerow.v1.EraseActorResponse
+ */
+type EraseActorResponse = Message<"hedgerow.v1.EraseActorResponse"> & {
+    /**
+     * Whether the key had a state. The history of a deleted state is erased too.
+     *
+     * @generated from field: bool had_state = 1;
+     */
+    hadState: boolean;
+    /**
+     * Number of alarms that this call has erased.
+     *
+     * @generated from field: uint32 alarms = 2;
+     */
+    alarms: number;
+    /**
+     * Number of recorded results of calls with an id that this call has erased. Expired ones are erased, but not counted.
+     *
+     * @generated from field: uint32 ids = 3;
+     */
+    ids: number;
+};
+/**
+ * Describes the message hedgerow.v1.EraseActorResponse.
+ * Use `create(EraseActorResponseSchema)` to create a new message.
+ */
+declare const EraseActorResponseSchema: GenMessage<EraseActorResponse>;
+/**
  * @generated from message hedgerow.v1.SchedulesRequest
  */
 type SchedulesRequest = Message<"hedgerow.v1.SchedulesRequest"> & {};
@@ -9383,6 +9563,64 @@ declare const HedgerowService: GenService<{
         output: typeof LookUpSharderResponseSchema;
     };
 }>;
+/**
+ * The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+ *
+ * Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
+ * with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
+ *
+ * - `invalid_argument`: the key is under no state prefix.
+ * - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
+ *
+ * @generated from service hedgerow.v1.ActorService
+ */
+declare const ActorService: GenService<{
+    /**
+     * Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.GetActor
+     */
+    getActor: {
+        methodKind: "unary";
+        input: typeof GetActorRequestSchema;
+        output: typeof GetActorResponseSchema;
+    };
+    /**
+     * Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+     * then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+     * node stores the change.
+     *
+     * - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+     * - `no_handler`: the owner's service declares no alarm with the name to set.
+     * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+     * - `unavailable`: a handler has kept the key busy, and nothing was changed.
+     * - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+     *   Call GetActor and decide again.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.ChangeAlarm
+     */
+    changeAlarm: {
+        methodKind: "unary";
+        input: typeof ChangeAlarmRequestSchema;
+        output: typeof ChangeAlarmResponseSchema;
+    };
+    /**
+     * Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+     * like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+     *
+     * A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+     *
+     * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+     * - Any other error: the actor may be partly erased. Repeat the call.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.EraseActor
+     */
+    eraseActor: {
+        methodKind: "unary";
+        input: typeof EraseActorRequestSchema;
+        output: typeof EraseActorResponseSchema;
+    };
+}>;
 
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
@@ -9500,6 +9738,28 @@ declare function attach(address: string, options?: AttachOptions): Promise<Attac
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 type HedgerowClient = Methods & MethodExamples;
+/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of `ActorService`. */
+type ProtocolClient = HedgerowClient & ActorMethods & ActorMethodExamples;
+type ActorMethods = Client<typeof ActorService>;
+type ActorMethodExamples = {
+    /**
+     * @example
+     * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
+     */
+    getActor: ActorMethods["getActor"];
+    /**
+     * @example
+     * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
+     *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
+     * }
+     */
+    changeAlarm: ActorMethods["changeAlarm"];
+    /**
+     * @example
+     * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
+     */
+    eraseActor: ActorMethods["eraseActor"];
+};
 /** Adds an example to each method's description, which comes from the schema. */
 type MethodExamples = {
     /**
@@ -9954,7 +10214,7 @@ type MethodExamples = {
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });
  * await client.put({ key: "greeting", value: "hello" });
  */
-declare function createClient(options: ClientOptions): HedgerowClient;
+declare function createClient(options: ClientOptions): ProtocolClient;
 
 /**
  * Returns a client with the library's methods, for Node, Deno, Bun and browsers. It connects at its first call, and
@@ -9966,5 +10226,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, EraseActorRequest, EraseActorResponse, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, ProcessLimits, ProcessRoles, ProcessStatus, ProtocolClient, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse };

@@ -2,6 +2,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { CLIENT_METHODS, type ClientMethodName as Method } from "../../rpc/client-services.ts";
 import { isPermanentRefusal } from "../../rpc/refusals.ts";
 
 /**
@@ -9,8 +10,6 @@ import { isPermanentRefusal } from "../../rpc/refusals.ts";
  * effect of one. "at most once": a second attempt would have a second effect.
  */
 export type Idempotency = "read" | "idempotent" | "at most once";
-
-type Method = keyof typeof HedgerowService.method;
 
 /** "by id": "idempotent" if the request has an id, since the database inserts a version with an id only once. */
 const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
@@ -95,12 +94,17 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   finishDeliveries: "read",
   detach: "read",
   lookUpSharder: "read",
+  getActor: "read",
+  // The alarm may have fired since the first attempt, and would be set again.
+  changeAlarm: "at most once",
+  eraseActor: "idempotent",
 };
 
 /** `request` must be a request of `method`. */
-export function idempotencyOf({ parent, localName }: DescMethod, request: unknown): Idempotency {
-  if (parent !== HedgerowService) return "at most once";
-  const idempotency = IDEMPOTENCY[localName as Method];
+export function idempotencyOf(method: DescMethod, request: unknown): Idempotency {
+  const name = method.localName as Method;
+  if (CLIENT_METHODS[name] !== method) return "at most once";
+  const idempotency = IDEMPOTENCY[name];
   if (idempotency !== "by id") return idempotency;
   const write = request as WriteRequest;
   return allowsId(write) && write.id !== "" ? "idempotent" : "at most once";
@@ -124,6 +128,7 @@ const ORDER_DEPENDENT: ReadonlySet<string> = new Set<Method>([
   "resumeSchedule",
   "retryAlarms",
   "addStatePrefix",
+  "eraseActor",
 ]);
 
 /** The treatment of a slow attempt at the only address: send a hedge beside it, end it and retry, or wait for it. */

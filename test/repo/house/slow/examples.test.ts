@@ -26,7 +26,7 @@ declare const store: import("hedgerow").SpillStore;
 declare const connected: import("hedgerow-client").ConnectedClient;
 declare const clientStore: import("hedgerow-client").ClientSpillStore;
 declare const sharder: import("hedgerow").Sharder;
-declare const client: import("hedgerow-client").HedgerowClient;
+declare const client: import("hedgerow-client").ProtocolClient;
 declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
 declare const { actor, Integer, keyState, method }: typeof import("hedgerow");

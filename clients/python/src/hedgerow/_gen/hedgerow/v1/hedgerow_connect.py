@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -7185,6 +7185,407 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=LookUpSharderRequest,
                 output=LookUpSharderResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+class ActorService(Protocol):
+    """
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
+    with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
+
+    - `invalid_argument`: the key is under no state prefix.
+    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
+    """
+    async def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
+        """
+        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def change_alarm(self, request: ChangeAlarmRequest, ctx: RequestContext[ChangeAlarmRequest, ChangeAlarmResponse], /) -> ChangeAlarmResponse:
+        """
+        Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+        then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+        node stores the change.
+
+        - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+          Call GetActor and decide again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def erase_actor(self, request: EraseActorRequest, ctx: RequestContext[EraseActorRequest, EraseActorResponse], /) -> EraseActorResponse:
+        """
+        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+
+        A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - Any other error: the actor may be partly erased. Repeat the call.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    @classmethod
+    def desc(cls) -> DescService:
+        """Returns the descriptor for this service."""
+        return next(s for s in hedgerow_pb.desc().services if s.type_name == 'hedgerow.v1.ActorService')
+
+class ActorServiceASGIApplication(ConnectASGIApplication[ActorService]):
+    def __init__(
+        self,
+        service: ActorService | AsyncGenerator[ActorService],
+        *,
+        interceptors: Iterable[Interceptor] = (),
+        read_max_bytes: int | None = DEFAULT_READ_MAX_BYTES,
+        compressions: Iterable[Compression] | None = None,
+        codecs: Iterable[Codec] | None = None,
+    ) -> None:
+        super().__init__(
+            service=service,
+            endpoints=lambda svc: {
+                "/hedgerow.v1.ActorService/GetActor": Endpoint.unary(
+                    method=MethodInfo(
+                        name="GetActor",
+                        service_name="hedgerow.v1.ActorService",
+                        input=GetActorRequest,
+                        output=GetActorResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.get_actor,
+                ),
+                "/hedgerow.v1.ActorService/ChangeAlarm": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ChangeAlarm",
+                        service_name="hedgerow.v1.ActorService",
+                        input=ChangeAlarmRequest,
+                        output=ChangeAlarmResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.change_alarm,
+                ),
+                "/hedgerow.v1.ActorService/EraseActor": Endpoint.unary(
+                    method=MethodInfo(
+                        name="EraseActor",
+                        service_name="hedgerow.v1.ActorService",
+                        input=EraseActorRequest,
+                        output=EraseActorResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.erase_actor,
+                ),
+            },
+            interceptors=interceptors,
+            read_max_bytes=read_max_bytes,
+            compressions=compressions,
+            codecs=codecs,
+        )
+
+    @property
+    def path(self) -> str:
+        """Returns the URL path to mount the application to when serving multiple applications."""
+        return "/hedgerow.v1.ActorService"
+
+
+class ActorServiceClient(ConnectClient):
+    """
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
+    with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
+
+    - `invalid_argument`: the key is under no state prefix.
+    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
+    """
+    async def get_actor(
+        self,
+        request: GetActorRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> GetActorResponse:
+        """
+        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetActor",
+                service_name="hedgerow.v1.ActorService",
+                input=GetActorRequest,
+                output=GetActorResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def change_alarm(
+        self,
+        request: ChangeAlarmRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ChangeAlarmResponse:
+        """
+        Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+        then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+        node stores the change.
+
+        - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+          Call GetActor and decide again.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ChangeAlarm",
+                service_name="hedgerow.v1.ActorService",
+                input=ChangeAlarmRequest,
+                output=ChangeAlarmResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def erase_actor(
+        self,
+        request: EraseActorRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> EraseActorResponse:
+        """
+        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+
+        A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - Any other error: the actor may be partly erased. Repeat the call.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="EraseActor",
+                service_name="hedgerow.v1.ActorService",
+                input=EraseActorRequest,
+                output=EraseActorResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+
+class ActorServiceSync(Protocol):
+    """
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
+    with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
+
+    - `invalid_argument`: the key is under no state prefix.
+    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
+    """
+    def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
+        """
+        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def change_alarm(self, request: ChangeAlarmRequest, ctx: RequestContext[ChangeAlarmRequest, ChangeAlarmResponse], /) -> ChangeAlarmResponse:
+        """
+        Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+        then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+        node stores the change.
+
+        - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+          Call GetActor and decide again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def erase_actor(self, request: EraseActorRequest, ctx: RequestContext[EraseActorRequest, EraseActorResponse], /) -> EraseActorResponse:
+        """
+        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+
+        A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - Any other error: the actor may be partly erased. Repeat the call.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    @classmethod
+    def desc(cls) -> DescService:
+        """Returns the descriptor for this service."""
+        return next(s for s in hedgerow_pb.desc().services if s.type_name == 'hedgerow.v1.ActorService')
+
+class ActorServiceWSGIApplication(ConnectWSGIApplication):
+    def __init__(
+        self,
+        service: ActorServiceSync,
+        interceptors: Iterable[InterceptorSync] = (),
+        read_max_bytes: int | None = DEFAULT_READ_MAX_BYTES,
+        compressions: Iterable[Compression] | None = None,
+        codecs: Iterable[Codec] | None = None,
+    ) -> None:
+        super().__init__(
+            endpoints={
+                "/hedgerow.v1.ActorService/GetActor": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="GetActor",
+                        service_name="hedgerow.v1.ActorService",
+                        input=GetActorRequest,
+                        output=GetActorResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.get_actor,
+                ),
+                "/hedgerow.v1.ActorService/ChangeAlarm": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ChangeAlarm",
+                        service_name="hedgerow.v1.ActorService",
+                        input=ChangeAlarmRequest,
+                        output=ChangeAlarmResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.change_alarm,
+                ),
+                "/hedgerow.v1.ActorService/EraseActor": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="EraseActor",
+                        service_name="hedgerow.v1.ActorService",
+                        input=EraseActorRequest,
+                        output=EraseActorResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.erase_actor,
+                ),
+            },
+            interceptors=interceptors,
+            read_max_bytes=read_max_bytes,
+            compressions=compressions,
+            codecs=codecs,
+        )
+
+    @property
+    def path(self) -> str:
+        """Returns the URL path to mount the application to when serving multiple applications."""
+        return "/hedgerow.v1.ActorService"
+
+
+class ActorServiceClientSync(ConnectClientSync):
+    """
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
+    with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
+
+    - `invalid_argument`: the key is under no state prefix.
+    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
+    """
+    def get_actor(
+        self,
+        request: GetActorRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> GetActorResponse:
+        """
+        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetActor",
+                service_name="hedgerow.v1.ActorService",
+                input=GetActorRequest,
+                output=GetActorResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def change_alarm(
+        self,
+        request: ChangeAlarmRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ChangeAlarmResponse:
+        """
+        Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
+        then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
+        node stores the change.
+
+        - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+          Call GetActor and decide again.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ChangeAlarm",
+                service_name="hedgerow.v1.ActorService",
+                input=ChangeAlarmRequest,
+                output=ChangeAlarmResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def erase_actor(
+        self,
+        request: EraseActorRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> EraseActorResponse:
+        """
+        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
+        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+
+        A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
+
+        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - Any other error: the actor may be partly erased. Repeat the call.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="EraseActor",
+                service_name="hedgerow.v1.ActorService",
+                input=EraseActorRequest,
+                output=EraseActorResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

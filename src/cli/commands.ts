@@ -155,15 +155,17 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     },
   },
   states: {
-    summary: "manage the prefixes whose keys have a state and an alarm",
+    summary: "list the prefixes whose keys are actors, and how long each keeps its history",
+    load: () => import("./states/overview.ts"),
     commands: {
       list: { summary: "list the state prefixes", load: () => import("./states/list.ts") },
       add: {
-        summary: "give each key under a prefix a state and an alarm",
+        summary:
+          "make each key under a prefix an actor, or set how long the prefix keeps its history",
         load: () => import("./states/add.ts"),
       },
       remove: {
-        summary: "make the keys under a state prefix ordinary keys again",
+        summary: "make the actors under a state prefix ordinary keys again",
         load: () => import("./states/remove.ts"),
       },
     },

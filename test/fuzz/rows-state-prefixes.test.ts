@@ -2,6 +2,7 @@ import { expect } from "bun:test";
 import fc from "fast-check";
 import { HedgerowError } from "../../src/errors.ts";
 import { mergeTrimProgress, trimLimitOf } from "../../src/keys/expiry/trim-progress.ts";
+import { parseHistorySetting } from "../../src/keys/state-prefixes/history-setting.ts";
 import { parsePrefixSetting } from "../../src/keys/state-prefixes/prefix-setting.ts";
 import { checkProperty, test } from "./kit/rounds.ts";
 
@@ -18,6 +19,22 @@ test("a damaged setting gives prefixes that are not empty, or an error with the 
         return;
       }
       expect(prefixes.filter((each) => typeof each !== "string" || each === "")).toEqual([]);
+    }),
+  );
+});
+
+test("damaged times of history give at least a minute each, or an error with the fix", async () => {
+  const near = fc.constantFrom('{"a/":0}', '{"a/":"90000"}', '{"a/":90000}', "[90000]", "null");
+  await checkProperty(
+    fc.property(fc.oneof(damaged, near), (text) => {
+      let times: number[];
+      try {
+        times = [...parseHistorySetting(text).values()];
+      } catch (error) {
+        expect(HedgerowError.is(error, "store_failed")).toBe(true);
+        return;
+      }
+      expect(times.filter((ms) => !Number.isFinite(ms) || ms < 60_000)).toEqual([]);
     }),
   );
 });

@@ -501,11 +501,12 @@ type HedgerowServiceClient interface {
 	Shards(context.Context, *ShardsRequest) (*ShardsResponse, error)
 	// Lists the prefixes whose keys have a state and an alarm.
 	StatePrefixes(context.Context, *StatePrefixesRequest) (*StatePrefixesResponse, error)
-	// Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-	// repeated call changes nothing.
+	// Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+	// `keep_history_ms`. A repeated call changes nothing.
 	//
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+	// - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//
@@ -2060,11 +2061,12 @@ type HedgerowServiceHandler interface {
 	Shards(context.Context, *ShardsRequest) (*ShardsResponse, error)
 	// Lists the prefixes whose keys have a state and an alarm.
 	StatePrefixes(context.Context, *StatePrefixesRequest) (*StatePrefixesResponse, error)
-	// Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-	// repeated call changes nothing.
+	// Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+	// `keep_history_ms`. A repeated call changes nothing.
 	//
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+	// - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//

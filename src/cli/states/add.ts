@@ -1,12 +1,19 @@
+import { HedgerowError } from "../../errors.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { historyText } from "./history-time.ts";
 
 export default command({
-  operands: { PREFIX: "beginning of the keys that get a state and an alarm, such as games/" },
+  operands: { PREFIX: "beginning of the actors' keys, such as games/" },
   flags: {
     ...typedFlags("Keys", {
+      keepHistory: {
+        ...values.erasing(values.optionalAge),
+        fallback: "",
+        help: "keep each replaced or deleted state for this time, such as 30d, also if the prefix exists; default: 1m for a new prefix, else no change",
+      },
       trimHistory: {
         ...values.SWITCH,
         help: "confirm that the older versions of existing keys will be deleted; default: refuse a prefix that has keys",
@@ -15,11 +22,26 @@ export default command({
     ...CLIENT_FLAGS,
   },
   async run(context, config, [prefix = ""]) {
-    const request = { prefix, trimHistory: config.trimHistory };
-    const { added } = await withClient(context, config, (client) => client.addStatePrefix(request));
+    const keepHistoryMs = config.keepHistory ?? undefined;
+    const { added } = await withClient(context, config, async (client) => {
+      const request = { prefix, trimHistory: config.trimHistory };
+      if (keepHistoryMs === undefined) return await client.addStatePrefix(request);
+      // An older node would add the prefix, and ignore the time.
+      if ((await client.statePrefixes({})).history === undefined) throw olderNodeError();
+      const response = await client.addStatePrefix({ ...request, keepHistoryMs });
+      if (response.keepHistoryMs === undefined) throw olderNodeError();
+      return response;
+    });
+    if (config.json) return printJson(context.stdout, { prefix, added, keepHistoryMs });
     const name = JSON.stringify(prefix);
-    if (config.json) printJson(context.stdout, { prefix, added });
-    else if (added) context.stdout.write(`added the state prefix ${name}\n`);
-    else context.stdout.write(`${name} is a state prefix already\n`);
+    if (added) context.stdout.write(`added the state prefix ${name}\n`);
+    if (keepHistoryMs !== undefined)
+      context.stdout.write(`${name} keeps its states' history for ${historyText(keepHistoryMs)}\n`);
+    else if (!added) context.stdout.write(`${name} is a state prefix already\n`);
   },
 });
+
+function olderNodeError(): HedgerowError {
+  const problem = "the node has a release before 0.9.0, which lacks --keep-history";
+  return new HedgerowError("not_supported", `${problem}: update all nodes first`);
+}

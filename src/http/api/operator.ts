@@ -1,5 +1,6 @@
 import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MIN_KEEP_MS } from "../../keys/expiry/timeline.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { needsStoreError } from "../../node/no-store.ts";
 import type { LogFields } from "../../observe/logger.ts";
@@ -63,14 +64,20 @@ export function operatorRoutes(
     }),
     serve(method.shards, async () => parts.owners.shardsByNode()),
     serve(method.statePrefixes, async (_, { timeoutMs, signal }) => {
-      await parts.statePrefixes?.refresh({ timeoutMs, signal });
-      return { prefixes: [...(parts.statePrefixes?.all() ?? [])] };
+      const [times] = await Promise.all([
+        parts.statePrefixes?.history.read({ timeoutMs, signal }),
+        parts.statePrefixes?.refresh({ timeoutMs, signal }),
+      ]);
+      const prefixes = [...(parts.statePrefixes?.all() ?? [])];
+      const kept = prefixes.map((prefix) => [prefix, times?.get(prefix) ?? MIN_KEEP_MS] as const);
+      return { prefixes, history: { msByPrefix: Object.fromEntries(kept) } };
     }),
-    serve(method.addStatePrefix, async ({ prefix, trimHistory }, call) => {
-      log("to add a state prefix", call, { prefix: shortened(prefix), trimHistory });
+    serve(method.addStatePrefix, async ({ prefix, trimHistory, keepHistoryMs }, call) => {
+      log("to add a state prefix", call, { prefix: shortened(prefix), trimHistory, keepHistoryMs });
       void parts.owners; // throws if keys have no owners
       const { timeoutMs, signal } = call;
-      return { added: await statePrefixes().add(prefix, { trimHistory, timeoutMs, signal }) };
+      const options = { trimHistory, keepHistoryMs, timeoutMs, signal };
+      return { added: await statePrefixes().add(prefix, options), keepHistoryMs };
     }),
     serve(method.removeStatePrefix, async ({ prefix }, call) => {
       log("to remove a state prefix", call, { prefix: shortened(prefix) });

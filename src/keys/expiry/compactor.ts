@@ -89,7 +89,9 @@ export class Compactor {
     if (toTrim.length + toErase.length === 0) return true;
     if (!(await this.#rule.mayDelete())) return false;
     await this.#rule.trim(toTrim, time);
-    const tombstones = toErase.map(({ key, newest }) => ({ key, timestamp: newest }));
+    const tombstones = await this.#rule.withoutKeptStates(
+      toErase.map(({ key, newest }) => ({ key, timestamp: newest })),
+    );
     await term.eraseKeys(tombstones);
     await term.deleteDueRows(DUE_KINDS, tombstones);
     return true;

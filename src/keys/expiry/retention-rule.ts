@@ -2,7 +2,7 @@ import type { KeyHistory, Trim } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 
-/** Applies `keepVersions` and `keepAge` to keys. */
+/** Applies `keepVersions` and `keepAge` to keys. The `StateTrimmer` alone deletes under a prefix with a longer history. */
 export class RetentionRule {
   /** The other cluster that was already logged. */
   #loggedCluster: string | undefined;
@@ -27,6 +27,15 @@ export class RetentionRule {
     return other === undefined;
   }
 
+  /** Drops the keys whose state prefix keeps a longer history. Reads that setting, so call it just before a deletion. */
+  async withoutKeptStates<Row extends { readonly key: string }>(
+    rows: readonly Row[],
+  ): Promise<readonly Row[]> {
+    if (rows.length === 0) return rows;
+    const kept = await this.term.options.statePrefixes.readLongHistories();
+    return rows.filter(({ key }) => !kept.some((prefix) => key.startsWith(prefix)));
+  }
+
   /** Whether the key may have versions to delete, now or within `aheadMs`. `time` is the log's time. */
   mayHaveOldVersions({ oldest, newest }: KeyHistory, time: number, aheadMs = 0): boolean {
     return oldest < Math.min(newest, this.#ageBound(time) + aheadMs * 1e3);
@@ -35,7 +44,8 @@ export class RetentionRule {
   /** Deletes the versions that the rule does not keep, among those before each key's given timestamp. */
   async trim(keys: readonly Trim[], time: number): Promise<void> {
     const bound = this.#ageBound(time);
-    const bounded = keys.map(({ key, before }) => ({ key, before: Math.min(before, bound) }));
+    const cleaned = await this.withoutKeptStates(keys);
+    const bounded = cleaned.map(({ key, before }) => ({ key, before: Math.min(before, bound) }));
     await this.term.deleteVersions(bounded, this.retention.keepVersions);
   }
 

@@ -8,6 +8,7 @@ import {
   type StoredEntry,
 } from "../../store/ports.ts";
 import { markOf } from "../marks.ts";
+import type { HistoryTimes } from "../state-prefixes/history-setting.ts";
 import { BackgroundLoop, REST } from "./background-loop.ts";
 import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
@@ -31,6 +32,8 @@ const COLLECT_MS = { trim: 10_000, erase: 60_000 } as const;
 const IDLE_MS = 600_000;
 /** Milliseconds until a cursor asks the `TrimGate` again. */
 const BLOCKED_MS = 30_000;
+/** Milliseconds between the reads of the history's times while a prefix has one. They find a shortened time. */
+const HISTORY_POLL_MS = 60_000;
 /** A loop with this backlog in milliseconds takes most of the time, as the other cursors do. */
 const BEHIND_MS = 10_000;
 /** Microseconds of other keys' rows that the next leader may have to skip again. */
@@ -51,8 +54,8 @@ interface TrimCursor {
 
 /**
  * Trims the history under the state prefixes and their alarms' rows: DESIGN.md. Each prefix has two cursors. One deletes
- * the versions that a row hides, a minute after that row. The other erases deleted keys when their tombstones have aged.
- * The table stores both positions, so no term needs a sweep.
+ * the versions that a row hides, a minute or the prefix's time of history after that row. The other erases deleted keys
+ * when their tombstones have aged. The table stores both positions, so no term needs a sweep.
  */
 export class StateTrimmer {
   readonly loop: BackgroundLoop;
@@ -62,6 +65,11 @@ export class StateTrimmer {
   #cursors: TrimCursor[] = [];
   /** `trimmed` of each prefix, as the table has it. */
   readonly #saved = new Map<string, number>();
+  /** The times of history as last read, and the moment of their next read without a deletion. */
+  #history: { readonly times: HistoryTimes; readonly pollAt: number } = {
+    times: new Map(),
+    pollAt: Infinity,
+  };
   #stepStartedAt = 0;
 
   constructor(
@@ -110,6 +118,7 @@ export class StateTrimmer {
   async #step(): Promise<number> {
     this.#stepStartedAt = this.term.clock.now();
     await this.#followPrefixes();
+    if (this.#history.pollAt <= this.#stepStartedAt) await this.#readHistory();
     const now = this.term.clock.now();
     const cursor = this.#cursors.find(
       (each) => Math.max(this.#agedAt(each), each.restsUntil) <= now,
@@ -118,7 +127,21 @@ export class StateTrimmer {
       this.#cursors = [...this.#cursors.filter((each) => each !== cursor), cursor];
       await this.#handlePage(cursor);
     }
-    return this.#earliest(({ restsUntil }) => restsUntil);
+    return Math.min(
+      this.#history.pollAt,
+      this.#earliest(({ restsUntil }) => restsUntil),
+    );
+  }
+
+  async #readHistory(): Promise<void> {
+    const times = await this.term.options.statePrefixes.history.read();
+    const now = this.term.clock.now();
+    // The rows that a shorter time makes due count as backlog only from now on.
+    for (const cursor of this.#cursors) {
+      if (times.get(cursor.prefix) !== this.#history.times.get(cursor.prefix))
+        cursor.excusedUntil = Math.max(cursor.excusedUntil, now);
+    }
+    this.#history = { times, pollAt: times.size > 0 ? now + HISTORY_POLL_MS : Infinity };
   }
 
   /** The first moment at which a cursor may have a due row, and has reached its moment `from`. */
@@ -134,8 +157,9 @@ export class StateTrimmer {
     return position < end ? this.timeline.agedAt(position + 1, this.#ageMs(cursor)) : Infinity;
   }
 
-  #ageMs({ job }: TrimCursor): number {
-    return job === "trim" ? MIN_KEEP_MS : this.term.tombstoneKeepMs;
+  #ageMs({ prefix, job }: TrimCursor): number {
+    const keepMs = this.#history.times.get(prefix) ?? MIN_KEEP_MS;
+    return job === "trim" ? keepMs : Math.max(keepMs, this.term.tombstoneKeepMs);
   }
 
   #rest(cursor: TrimCursor, ms: number): void {
@@ -181,7 +205,8 @@ export class StateTrimmer {
     const { prefix, job, progress } = cursor;
     const page = await term.store.changes(prefix, positionOf(cursor), this.#page, BACKGROUND);
     const rows = job === "trim" ? page.entries : page.entries.filter(isDeletion);
-    const time = rows.length === 0 ? 0 : await term.store.time();
+    const [time] =
+      rows.length === 0 ? [0] : await Promise.all([term.store.time(), this.#readHistory()]);
     const bound = timeline.agedUpTo(this.#ageMs(cursor), term.clock.now(), time);
     const due = rows.filter(({ timestamp }) => timestamp <= bound);
     if (due.length > 0) {

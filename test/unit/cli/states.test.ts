@@ -41,6 +41,25 @@ test("states add, list and remove change the stored prefixes, and name the fix o
   expect(await run(["states", "remove", "orders/"])).toEqual(failure(1, "states list"));
 });
 
+test("states add sets the time of a history, which states lists and a removal forgets", async () => {
+  const { run } = await startStateNode(["games/"]);
+  const states = async (words: string) => (await run(["states", ...words.split(" ")])).stdout;
+  expect(await states("add subs/ --keep-history 30d")).toBe(
+    `added the state prefix "subs/"\n"subs/" keeps its states' history for 30d\n`,
+  );
+  await states("add subs/");
+  expect((await run(["states"])).stdout).toBe("PREFIX  HISTORY\ngames/  1m\nsubs/   30d\n");
+  expect(await states("list")).toBe("games/\nsubs/\n");
+  for (const time of ["30s", "3M", "3651d", "30"])
+    expect((await run(["states", "add", "other/", "--keep-history", time])).code).toBe(2);
+  for (const words of ["add games/ --keep-history 90m", "remove subs/", "add subs/"])
+    await states(words);
+  expect(JSON.parse(await states("list --json"))).toEqual({
+    prefixes: ["games/", "subs/"],
+    keepHistoryMs: { "games/": 5_400_000, "subs/": 60_000 },
+  });
+});
+
 test("states remove refuses a declared prefix, and counts the alarms that will not fire", async () => {
   const { node, run } = await startStateNode(["games/"]);
   expect(await run(["states", "remove", "games/"])).toMatchObject({

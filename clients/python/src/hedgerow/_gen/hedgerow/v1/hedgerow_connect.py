@@ -474,11 +474,12 @@ class HedgerowService(Protocol):
 
     async def add_state_prefix(self, request: AddStatePrefixRequest, ctx: RequestContext[AddStatePrefixRequest, AddStatePrefixResponse], /) -> AddStatePrefixResponse:
         """
-        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-        repeated call changes nothing.
+        Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+        `keep_history_ms`. A repeated call changes nothing.
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2764,11 +2765,12 @@ class HedgerowServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> AddStatePrefixResponse:
         """
-        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-        repeated call changes nothing.
+        Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+        `keep_history_ms`. A repeated call changes nothing.
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         return await self.execute_unary(
             request=request,
@@ -4056,11 +4058,12 @@ class HedgerowServiceSync(Protocol):
 
     def add_state_prefix(self, request: AddStatePrefixRequest, ctx: RequestContext[AddStatePrefixRequest, AddStatePrefixResponse], /) -> AddStatePrefixResponse:
         """
-        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-        repeated call changes nothing.
+        Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+        `keep_history_ms`. A repeated call changes nothing.
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -6344,11 +6347,12 @@ class HedgerowServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> AddStatePrefixResponse:
         """
-        Gives each key under a prefix a state and an alarm. Only the newest version of such a key outlasts a minute. A
-        repeated call changes nothing.
+        Gives each key under a prefix a state and an alarm. A replaced version of such a key stays for a minute, or for
+        `keep_history_ms`. A repeated call changes nothing.
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
+        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         return self.execute_unary(
             request=request,

@@ -170,7 +170,7 @@ export class AttachServer {
     if (missing.length === 0) return null;
     if (existing !== null)
       return new HedgerowError("not_found", `attach: ${missingPrefixesText(missing, existing)}`);
-    const problem = "attach: handlers of states need keys with owners";
+    const problem = "attach: actors and keyStates need keys with owners";
     return new HedgerowError("not_supported", `${problem}: ${NO_SHARDS_FIX}`);
   }
 

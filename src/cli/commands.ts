@@ -85,7 +85,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     load: () => import("./transfer/import.ts"),
   },
   send: {
-    summary: "send a message to the leader, or to a key's owner",
+    summary: "send a message to the leader, or to a key's owner or actor",
     load: () => import("./commands/send.ts"),
   },
   broadcast: {
@@ -171,7 +171,8 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     },
   },
   alarms: {
-    summary: "count the alarms of each state prefix, and list the retrying, late and failed ones",
+    summary:
+      "count the actors' alarms of each state prefix, and list the retrying, late and failed ones",
     load: () => import("./alarms/list.ts"),
     commands: {
       list: {
@@ -179,7 +180,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
         load: () => import("./alarms/list.ts"),
       },
       retry: {
-        summary: "run the failed and retrying alarms of a prefix now",
+        summary: "run the failed and retrying alarms of all actors with a prefix now",
         load: () => import("./alarms/retry.ts"),
       },
     },

@@ -1981,7 +1981,7 @@ class KeyStateRunner {
 }
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
-  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+  return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
 }
 function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {
@@ -12172,7 +12172,7 @@ class AttachLoop {
     if (cause !== undefined && asksToWait(cause))
       return new HedgerowError("unavailable", `attach: not done within ${waitMs} ms: ${cause.message}`, { cause });
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
-    const fix = "start one with --attach, or correct the address";
+    const fix = "start one with --attach, or with --state-prefix for actors, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 }
@@ -12182,7 +12182,7 @@ function ignoredOptionOf(node, steps, handlesStreams) {
   if (steps === undefined)
     return null;
   if (node.runsSteps !== true)
-    return "the node is older than 0.6.0, and runs no keyStates";
+    return "the node is older than 0.6.0, and runs no actors or keyStates";
   const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
   if (hasNames && node.runsNamedAlarms !== true)
     return "the node is older than 0.8.0, and runs no named alarms";

@@ -1663,7 +1663,7 @@ class KeyStateRunner {
 }
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
-  return new HedgerowError("no_handler", `${problem}: correct its keyStates`);
+  return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
 }
 function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {

@@ -66,7 +66,7 @@ function checkMode(flags: ManifestFlags): void {
   }
   if (statePrefix.length > 0) {
     throw usageError(
-      "--state-prefix does not fit --mode library: pass the option keyStates to Hedgerow.start",
+      "--state-prefix does not fit --mode library: pass the option actors or keyStates to Hedgerow.start",
     );
   }
   if (grpc) {

@@ -113,7 +113,7 @@ export const MANIFEST_FLAGS = {
     },
     statePrefix: {
       ...values.statePrefixList,
-      help: "each key with this prefix has a state and an alarm; without --shards it implies the stored shards or 251, and --mode attach as the default",
+      help: "each key with this prefix is an actor, with a state and alarms; without --shards it implies the stored shards or 251, and --mode attach as the default",
     },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {

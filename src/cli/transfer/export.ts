@@ -30,7 +30,7 @@ export default command({
       prefix: {
         ...values.anyText("PREFIX"),
         verbatim: true,
-        help: "export only keys with this prefix, and their alarms; empty: all",
+        help: "export only keys with this prefix, and their actors' alarms; empty: all",
       },
     }),
     ...BULK_CLIENT_FLAGS,

@@ -139,7 +139,8 @@ export class AttachLoop {
         { cause },
       );
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
-    const fix = "start one with --attach, or correct the address";
+    const fix =
+      "start one with --attach, or with --state-prefix for actors, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 }
@@ -153,7 +154,8 @@ function ignoredOptionOf(
   if (handlesStreams && node.relaysStreams !== true)
     return "the node is older than 0.7.0, and relays no streams";
   if (steps === undefined) return null;
-  if (node.runsSteps !== true) return "the node is older than 0.6.0, and runs no keyStates";
+  if (node.runsSteps !== true)
+    return "the node is older than 0.6.0, and runs no actors or keyStates";
   const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
   if (hasNames && node.runsNamedAlarms !== true)
     return "the node is older than 0.8.0, and runs no named alarms";

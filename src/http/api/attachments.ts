@@ -63,6 +63,6 @@ export function watchAttachment(
 function serverOf({ attachServer }: ClientParts): AttachServer {
   if (attachServer !== null) return attachServer;
   const message =
-    "this node accepts no attached processes: start it with `hedgerow serve --attach`";
+    "this node accepts no attached processes: start it with `hedgerow serve --attach`, or for actors with `--state-prefix PREFIX`";
   throw new HedgerowError("not_supported", message);
 }

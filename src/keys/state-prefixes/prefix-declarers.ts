@@ -41,7 +41,8 @@ export class PrefixDeclarers {
     if (names.length === 0) return;
     const rest = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
     const problem = `the state prefix ${JSON.stringify(prefix)} is still declared by ${names.slice(0, MAX_NAMED).join(", ")}${rest}`;
-    const fix = "first restart them without it in --state-prefix, statePrefixes and keyStates";
+    const fix =
+      "first restart them without it in --state-prefix, statePrefixes, actors and keyStates";
     throw new HedgerowError("taken", `${problem}: ${fix}`);
   }
 

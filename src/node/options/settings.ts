@@ -189,7 +189,7 @@ export const SETTINGS = {
     statePrefix: {
       ...kinds.statePrefixList,
       option: "statePrefixes",
-      help: "each key with this prefix has a state and an alarm, and keeps its older versions only for a minute; the cluster stores the prefix until you remove it; without --shards it implies the stored shards or 251, and --attach unless a callback or route is given",
+      help: "each key with this prefix is an actor, with a state and alarms, and by default keeps its older versions only for a minute; the cluster stores the prefix until you remove it; without --shards it implies the stored shards or 251, and --attach unless a callback or route is given",
     },
     route: {
       ...kinds.optionalListenAddress,

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
+import { runProgram } from "../../../src/cli/program.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { checkOptions } from "../../../src/node/options/options.ts";
-import { cli } from "../../kit/cli/cli-kit.ts";
+import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { startStateNode } from "./transfer/transfer-kit.ts";
 
@@ -58,6 +59,23 @@ test("states add sets the time of a history, which states lists and a removal fo
     prefixes: ["games/", "subs/"],
     keepHistoryMs: { "games/": 5_400_000, "subs/": 60_000 },
   });
+});
+
+test("at a terminal, keys lists the rows of alarms and ids only on request", async () => {
+  const { node } = await startStateNode(["subs/"]);
+  const ids = Array.from({ length: 1_100 }, (_, i) => `__calls/subs/1/${i}`);
+  const own = ["A", "__mine", "subs/1"];
+  await Promise.all([...own, ...ids, "__timers/subs/1"].map((key) => node.put(key, "{}")));
+  const list = async (isTerminal: boolean, ...words: string[]) => {
+    const { context, written } = cliKit(["keys", ...words, "--server", node.httpUrl as string]);
+    await runProgram({ ...context, stdout: { ...context.stdout, isTerminal } });
+    return { keys: written.stdout.match(/\S+$/gm)?.slice(1), stderr: written.stderr };
+  };
+  expect(await list(true)).toEqual({ keys: own, stderr: expect.stringContaining("--internal") });
+  expect(await list(true, "__timers/")).toEqual({ keys: ["__timers/subs/1"], stderr: "" });
+  const piped = await list(false);
+  expect(piped.keys).toHaveLength(1_104);
+  expect(await list(true, "--internal")).toEqual(piped);
 });
 
 test("states remove refuses a declared prefix, and counts the alarms that will not fire", async () => {

@@ -95,7 +95,7 @@ test("attaching adds no prefix beside declared ones, or to a store that stays", 
     [["--state-prefix", "countres/"], "is no state prefix"],
     [[...(await store()), "--attach", "--shards", "7"], "is no state prefix"],
     [[...(await store()), "--attach"], "need keys with owners"],
-    [await store(), "accepts no attached processes"],
+    [await store(), "serve --attach`, or for actors with `--state-prefix"],
   ];
   for (const [flags, problem] of refusals)
     await expect(attach(await testNode(...flags), { keyStates })).rejects.toThrow(problem);

@@ -1,11 +1,18 @@
 import { join } from "node:path";
 import { hasPgBouncer } from "../../../test/kit/postgres/pooler.ts";
 import { findPostgres } from "../../../test/kit/postgres/server.ts";
+import type { Release } from "../../../test/kit/released.ts";
 import type { Job } from "../../contenders/client-work.ts";
 import type { NetworkJob } from "../../contenders/network-job.ts";
 import { NotHere, type Running } from "../../harness/harness.ts";
 import { contenderPath, repository, requireProgram } from "../../harness/processes.ts";
-import { buildBinary, buildEtcd, goProgram, startDriver } from "../client/client-drivers.ts";
+import {
+  buildBinary,
+  buildEtcd,
+  buildRelease,
+  goProgram,
+  startDriver,
+} from "../client/client-drivers.ts";
 import { JsonLinesProcess } from "./json-lines.ts";
 import { type Delays, NO_DELAYS } from "./relays.ts";
 import type { Addresses, Setup, System } from "./servers.ts";
@@ -41,7 +48,7 @@ function requireTools(system: System): void {
 
 /** Three members in a network namespace of their own, with a delay on each hop. */
 export class DelayedCluster {
-  static readonly #started = new Map<System, Promise<DelayedCluster>>();
+  static readonly #started = new Map<string, Promise<DelayedCluster>>();
   #jobs = 0;
 
   private constructor(
@@ -49,22 +56,33 @@ export class DelayedCluster {
     private readonly addresses: Addresses,
   ) {}
 
-  /** The first call starts the system's cluster, and `keptServers` stops it. */
-  static of(system: System, keptServers?: AsyncDisposableStack): Promise<DelayedCluster> {
+  /** The first call starts the system's cluster, and `keptServers` stops it. With `release`, it has that release's nodes. */
+  static of(
+    system: System,
+    keptServers?: AsyncDisposableStack,
+    release?: Release,
+  ): Promise<DelayedCluster> {
     if (keptServers === undefined) throw new Error("the servers have no owner: set keepsServers");
+    const name = `${system} ${release?.name ?? ""}`;
     const cluster =
-      DelayedCluster.#started.get(system) ?? DelayedCluster.#start(system, keptServers);
-    DelayedCluster.#started.set(system, cluster);
+      DelayedCluster.#started.get(name) ?? DelayedCluster.#start(system, keptServers, release);
+    DelayedCluster.#started.set(name, cluster);
     return cluster;
   }
 
-  static async #start(system: System, stack: AsyncDisposableStack): Promise<DelayedCluster> {
+  static async #start(
+    system: System,
+    stack: AsyncDisposableStack,
+    release?: Release,
+  ): Promise<DelayedCluster> {
     requireTools(system);
     const setup: Setup = {
       system,
       relayCommand: await buildRelay(repository),
       driverCommand: await buildDriver(repository),
-      program: await (system === "etcd" ? buildEtcd : buildBinary)(repository),
+      program: release
+        ? join(await buildRelease(release), "dist/hedgerow")
+        : await (system === "etcd" ? buildEtcd : buildBinary)(repository),
     };
     const script = join(import.meta.dir, "servers.ts");
     const command = ["unshare", "--net", process.execPath, script, JSON.stringify(setup)];

@@ -1,5 +1,5 @@
 // Throughput and latency under load, with a delay on each hop.
-import { RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
+import { LAST_RELEASE, RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
 import type { WorkName } from "../../contenders/client-work.ts";
 import type { NetworkWork } from "../../contenders/network-job.ts";
 import type { Case, Contender, Metric, Running } from "../../harness/harness.ts";
@@ -13,7 +13,7 @@ import {
   pythonDriver,
 } from "../client/client-drivers.ts";
 import { CALLERS, type CallerName, DelayedCluster } from "./delayed-cluster.ts";
-import { type Delays, HOPS } from "./relays.ts";
+import { type Delays, HOPS, NO_DELAYS } from "./relays.ts";
 import { TYPICAL_DELAYS } from "./round-trips.ts";
 
 /** Starts the measured driver first, and then any that run beside it. */
@@ -45,13 +45,14 @@ function delayed(
   caller: CallerName,
   delays: Delays,
   startDrivers: StartDrivers,
+  release?: Release,
 ): Contender {
   const { role, system } = CALLERS[caller];
   return {
     name,
     role,
     async start(keptServers) {
-      const cluster = await DelayedCluster.of(system, keptServers);
+      const cluster = await DelayedCluster.of(system, keptServers, release);
       const drivers = await Promise.all(startDrivers(cluster));
       const stack = new AsyncDisposableStack();
       for (const driver of drivers) stack.use(driver);
@@ -108,6 +109,23 @@ function poolerCase(work: NetworkWork, ...others: CallerName[]): Case {
   };
 }
 
+/** Without delays CPU time decides, so the check of the server in each read shows its cost. */
+function undelayedGetsCase(caller: CallerName): Case {
+  const job = { client: "hedgerow", work: "get", callers: CALLERS_OF_A_LOAD } as const;
+  const startDrivers: StartDrivers = (cluster) => [cluster.startCallers(job)];
+  const released = delayed(LAST_RELEASE.name, caller, NO_DELAYS, startDrivers, LAST_RELEASE);
+  return {
+    title: `gets without delays, ${caller}`,
+    metrics: [RATE, LATENCY],
+    warmUpSeconds: 2,
+    contenders: [
+      delayed(caller, caller, NO_DELAYS, startDrivers),
+      { ...released, role: "peer", isOptional: true },
+    ],
+    targets: [atLeastOf(caller, 0.95, LAST_RELEASE.name)],
+  };
+}
+
 const SEMAPHORES: Case = {
   title: titleOf("semaphores", SHORT_DELAYS),
   metrics: [RATE, LATENCY],
@@ -159,6 +177,8 @@ export const LOAD_CASES: readonly Case[] = [
   poolerCase("put", "bare statement"),
   poolerCase("get", "etcd", "bare statement"),
   poolerCase("lock and release", "etcd"),
+  undelayedGetsCase("ours"),
+  undelayedGetsCase("ours behind PgBouncer"),
   SEMAPHORES,
   ...Object.entries(LANGUAGES).map(([language, build]) => randomPutsCase(language, build)),
   HOT_ACTOR,

@@ -1,4 +1,5 @@
 // Counts the sequential round trips of one call: the time that a delay of one kind adds, divided by that delay.
+import { LAST_RELEASE, type Release } from "../../../test/kit/released.ts";
 import type { NetworkWork } from "../../contenders/network-job.ts";
 import type {
   Case,
@@ -80,13 +81,19 @@ async function measureCounts(cluster: DelayedCluster, caller: Running): Promise<
   return { ...counts, typicalMs, restMs };
 }
 
-function contenderOf(name: CallerName, work: NetworkWork): Contender {
+function contenderOf(name: CallerName, work: NetworkWork, release?: Release): Contender {
   const { role, system, client } = CALLERS[name];
   return {
     name,
     role,
+    ...(release && {
+      name: name.replace("ours", release.name),
+      role: "peer",
+      isOptional: true,
+      group: release.name,
+    }),
     async start(keptServers) {
-      const cluster = await DelayedCluster.of(system, keptServers);
+      const cluster = await DelayedCluster.of(system, keptServers, release);
       const caller = await cluster.startCallers({ client, work, callers: 1 });
       // New nodes have not compiled the call's code yet.
       await caller.measure(0.2);
@@ -116,7 +123,10 @@ export const ROUND_TRIP_CASES: readonly Case[] = CALLS.map(([work, budget, ...ot
   warmUpSeconds: 0,
   startsTogether: true,
   baseline: "etcd",
-  contenders: [...OURS, ...others].map((name) => contenderOf(name, work)),
+  contenders: [
+    ...[...OURS, ...others].map((name) => contenderOf(name, work)),
+    ...OURS.map((name) => contenderOf(name, work, LAST_RELEASE)),
+  ],
   targets: OURS.map((name) => withinBudget(name, budget)),
 }));
 

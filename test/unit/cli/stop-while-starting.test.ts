@@ -107,3 +107,10 @@ test("schema apply says that it waits for a database that does not respond", asy
   stop.abort();
   expect(await ended).toBe(1);
 });
+
+test("a drill that is stopped before its end fails", async () => {
+  const { context, written, stop } = cliKit(["drill"]);
+  stop.abort();
+  expect(await runProgram(context)).toBe(1);
+  expect(written.stderr).toContain("hedgerow drill: stopped before the end: ");
+});

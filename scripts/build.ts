@@ -1,5 +1,6 @@
-// Builds the binary: `bun scripts/build.ts [--unprotected | --sqlite-alone | --all] [--if-stale] [--licenses]`.
-// `--licenses` also writes the licence files of the normal binary into dist/licenses.
+// Builds the binary: `bun scripts/build.ts [--unprotected | --sqlite-alone | --all] [--if-stale] [--licenses] [--packages]`.
+// `--licenses` also writes the licence files of the normal binary into dist/licenses. `--packages` also writes its wheel and the npm
+// packages into dist.
 // `--unprotected` builds the tests' control binary, which has no fence and deadline checks. `--sqlite-alone` builds a binary for
 // benchmarks, which shows the cost of the other databases' clients. `--all` builds the normal and the control binary.
 import { rmSync, statSync } from "node:fs";
@@ -9,7 +10,11 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { BunPlugin } from "bun";
 import { type Binary, compile, PROTECTED, profileOfStart, sourcesOf } from "./compile.ts";
+import type { ArchiveEntry } from "./release/archives.ts";
+import { writeCommandWheel } from "./release/command-wheel.ts";
 import { licensesOf } from "./release/licenses.ts";
+import { writeNpmPackages } from "./release/npm-packages.ts";
+import { TARGETS } from "./release/targets.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -47,16 +52,30 @@ async function build(binary: Binary, profile: string): Promise<void> {
     for (const { path, data } of licensesOf(sourcesOf(metafile)))
       await Bun.write(join(root, "dist/licenses", path), data);
   }
-  removeMaps();
+  removeFromDist("{chunk-*.js,hedgerow*}.map"); // the binary contains its source maps
   const seconds = ((Bun.nanoseconds() - started) / 1e9).toFixed(1);
   const megabytes = Math.round(statSync(binaryPath(binary)).size / 1e6);
   console.log(`dist/${binary.name}: ${megabytes} MB in ${seconds} s`);
+  if (flags.packages && binary === PROTECTED) await writePackages(licensesOf(sourcesOf(metafile)));
 }
 
-/** Removes the source maps beside the binary, which contains its own. */
-function removeMaps(): void {
+async function writePackages(licenses: readonly ArchiveEntry[]): Promise<void> {
   const folder = join(root, "dist");
-  for (const name of new Bun.Glob("{chunk-*.js,hedgerow*}.map").scanSync(folder))
+  removeFromDist("hedgerow*.{whl,tgz}"); // `dist/*.whl` must not match an older version
+  writeNpmPackages(folder);
+  const platform = `${process.platform}-${process.arch}`;
+  const target = TARGETS.find((each) => each.platform === platform);
+  if (target === undefined) {
+    console.error(`no wheel exists for ${platform}: for Python, put dist/hedgerow on your PATH`);
+    return;
+  }
+  const binary = await Bun.file(binaryPath(PROTECTED)).bytes();
+  console.log(await writeCommandWheel(folder, target, binary, licenses));
+}
+
+function removeFromDist(pattern: string): void {
+  const folder = join(root, "dist");
+  for (const name of new Bun.Glob(pattern).scanSync(folder))
     rmSync(join(folder, name), { force: true });
 }
 
@@ -80,6 +99,7 @@ const { values: flags } = parseArgs({
     unprotected: { type: "boolean", default: false },
     "sqlite-alone": { type: "boolean", default: false },
     licenses: { type: "boolean", default: false },
+    packages: { type: "boolean", default: false },
     all: { type: "boolean", default: false },
     "if-stale": { type: "boolean", default: false },
   },
@@ -93,7 +113,8 @@ function wanted(): Binary[] {
 
 const stale: Binary[] = [];
 for (const binary of wanted()) {
-  if (!flags["if-stale"] || flags.licenses || (await isStale(binary))) stale.push(binary);
+  if (!flags["if-stale"] || flags.licenses || flags.packages || (await isStale(binary)))
+    stale.push(binary);
 }
 if (stale.length > 0) {
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-build-"));

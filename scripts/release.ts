@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { version } from "../package.json";
 import { fetchBun } from "../src/launcher/fetch-bun.ts";
 import { PINNED_BUN } from "../src/launcher/pinned-bun.ts";
-import { root, run, runBun } from "./bun.ts";
+import { root, run } from "./bun.ts";
 import { compile, PROTECTED, profileOfStart, sourcesOf } from "./compile.ts";
 import { tarGz } from "./release/archives.ts";
 import { writeCommandWheel } from "./release/command-wheel.ts";
 import { licensesOf } from "./release/licenses.ts";
+import { writeNpmPackages } from "./release/npm-packages.ts";
 import { type Target, TARGETS } from "./release/targets.ts";
 
 const out = join(root, "dist/release");
@@ -24,8 +25,7 @@ function findProblem(): string | null {
 }
 
 function writeClients(): void {
-  runBun(["pm", "pack", "--quiet", "--destination", out]);
-  runBun(["pm", "pack", "--quiet", "--destination", out, "--cwd", join(root, "clients/node")]);
+  writeNpmPackages(out);
   run(["python3", "-m", "pip", "wheel", "-q", "--no-deps", "-w", out, "./clients/python"]);
 }
 

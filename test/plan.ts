@@ -109,7 +109,7 @@ const KUBERNETES = [
   ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
 const PODS = "test/pods/*.test.ts";
-const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
+const RELEASE_FILES = ["test/release/*.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
   "process",
@@ -546,6 +546,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       FAILING_ALARMS,
       ...inFolder("interop", "{client,attach,update,watch}-trial", "client-races"),
       ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
+      "test/release/from-clone.test.ts",
     ],
     wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS],
     lanes: 1,

@@ -1,16 +1,19 @@
 import { mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
+import { $ } from "bun";
 import { atEnd } from "../kit/at-end.ts";
+import { barePath } from "../kit/bare-path.ts";
 import { isAlive, Process, testFolder } from "../kit/cli/process-kit.ts";
 import { startProcess } from "../kit/cli/serve-kit.ts";
 import { freePortRange } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
 import { programsOf } from "../repo/docs/examples.ts";
+import { commit } from "../repo/package/package-kit.ts";
 import { type Language, REPOSITORY } from "./languages.ts";
 
 const START_MS = 300_000;
 
-/** A user outside the checkout, with one language on the PATH and a release beside the project. */
+/** A user outside the checkout, with one language on the PATH, and a release or a clone beside the project. */
 export class Newcomer {
   readonly #port = freePortRange(6);
 
@@ -19,12 +22,34 @@ export class Newcomer {
     private readonly env: Awaited<ReturnType<Language["createProject"]>>,
   ) {}
 
-  static async create(release: string, language: Language): Promise<Newcomer> {
+  static async withRelease(release: string, language: Language): Promise<Newcomer> {
     const home = await testFolder();
-    await mkdir(join(home, "app"));
     await symlink(release, join(home, "release"));
-    const env = { ...(await language.createProject(home)), TMPDIR: home, HEDGEROW_BINARY: "" };
-    return new Newcomer(join(home, "app"), env);
+    return Newcomer.#create(home, language, []);
+  }
+
+  /** The clone has the checkout's files, also uncommitted ones. Its build needs Node and npm. */
+  static async withClone(language: Language): Promise<Newcomer> {
+    const [home, origin] = [await testFolder(), await testFolder()];
+    const url = (await commit(origin)).replace("git+", "");
+    await $`git clone --quiet ${url} hedgerow`.cwd(home);
+    return Newcomer.#create(home, language, [await barePath(origin, ["node", "npm", "npx", "sh"])]);
+  }
+
+  static async #create(
+    home: string,
+    language: Language,
+    furtherPaths: readonly string[],
+  ): Promise<Newcomer> {
+    await mkdir(join(home, "app"));
+    const variables = await language.createProject(home);
+    const PATH = [variables.PATH, ...furtherPaths].join(":");
+    return new Newcomer(join(home, "app"), {
+      ...variables,
+      PATH,
+      TMPDIR: home,
+      HEDGEROW_BINARY: "",
+    });
   }
 
   /** Returns a block of the manual, with this user's port, folder of programs and repository. */

@@ -77,10 +77,10 @@ test.each([
 
 describe.each(Object.entries(LANGUAGES))("with only %s on the PATH", (name, language) => {
   test(
-    "three commands of the manual start a cluster, then its first program and its test pass",
+    "three commands install a release and start a cluster, then its first program and its test pass",
     async () => {
-      const newcomer = await Newcomer.create(RELEASE, language);
-      const commands = newcomer.readBlock("docs/start.md", `install for ${name}`, "sh");
+      const newcomer = await Newcomer.withRelease(RELEASE, language);
+      const commands = newcomer.readBlock("docs/operate/install.md", `install for ${name}`, "sh");
       const lines = commands.trimEnd().split("\n");
       expect(lines.length).toBeLessThanOrEqual(3);
       for (const line of lines.slice(0, -1)) await newcomer.run(line);

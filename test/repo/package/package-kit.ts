@@ -9,7 +9,7 @@ const COMMAND_MS = 300_000;
 /** Limit of a test that runs such commands. */
 export const TIMEOUT_MS = 2 * COMMAND_MS;
 
-/** The most that an installation of hedgerow-client may have, with itself. docs/start.md promises this. */
+/** The most that an installation of hedgerow-client may have, with itself. Its README promises this. */
 export const CLIENT_LIMITS = { packages: 5, bytes: 10e6 } as const;
 
 /** Packs the full package into a folder. Returns the path of the file. */

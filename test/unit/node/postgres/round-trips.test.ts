@@ -175,8 +175,9 @@ const CALLS: Readonly<Record<string, readonly [Cost, Prepare]>> = {
       return () => Promise.all([client.put(key, "second"), versions.next()]);
     },
   ],
+  // The message travels on an open stream. Only a node's first message also makes a call, which announces its ring.
   "a message until its subscriber": [
-    [0, 0, 1],
+    [0, 0, 0],
     async ({ client, third }, topic) => {
       const subscription = await third.subscribe(topic);
       const messages = subscription[Symbol.asyncIterator]();

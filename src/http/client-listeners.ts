@@ -223,6 +223,7 @@ async function loadServices({ grpcAddr }: ListenersConfig) {
 
 /** The settings that a node reports to `doctor`, which may run in another directory. */
 function reportedSettings({ store, lockTable, lockName, logTable }: ListenersConfig) {
-  const absolute = findAdapter(store)?.absolute ?? shownStore;
-  return { store: absolute(store), lockTable, lockName, logTable: logTable ?? "" };
+  const adapter = findAdapter(store);
+  const reported = adapter?.reported ?? adapter?.absolute ?? shownStore;
+  return { store: reported(store), lockTable, lockName, logTable: logTable ?? "" };
 }

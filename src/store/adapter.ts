@@ -46,6 +46,8 @@ export interface Adapter {
   shown(url: string): string;
   /** The URL for programs in other directories. Default: `shown`. */
   absolute?(url: string): string;
+  /** The URL that a node reports to `doctor`, which connects with it. Default: `absolute`. */
+  reported?(url: string): string;
   open(url: string, options: OpenOptions): Promise<Store>;
   /** null: nodes create the tables. */
   readonly schema: Schema | null;

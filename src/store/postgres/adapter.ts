@@ -1,5 +1,11 @@
 import type { Adapter } from "../adapter.ts";
-import { addressProblem, schemaOfUrl, shownAddress, URL_FORM } from "./connection/address.ts";
+import {
+  addressProblem,
+  reportedAddress,
+  schemaOfUrl,
+  shownAddress,
+  URL_FORM,
+} from "./connection/address.ts";
 
 export const postgres: Adapter = {
   name: "PostgreSQL",
@@ -9,6 +15,7 @@ export const postgres: Adapter = {
   owns: (url) => /^postgres(ql)?:/.test(url),
   problem: addressProblem,
   shown: shownAddress,
+  reported: reportedAddress,
   open: async (url, options) => (await import("./open.ts")).openPostgres({ ...options, url }),
   schema: {
     print: async (tables, url) => [

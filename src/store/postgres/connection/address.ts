@@ -77,6 +77,19 @@ export function shownAddress(url: string): string {
   return `postgres://${hosts.join(",")}/${encodeURIComponent(dbname)}${query}`;
 }
 
+/** The shown URL with the checks of the server. Without them, `doctor` would send `PGPASSWORD` to an unchecked server. */
+export function reportedAddress(url: string): string {
+  const shown = shownAddress(url);
+  if (addressProblem(url) !== null) return shown;
+  const parameters = readUrl(url);
+  if (!requiresTls(parameters.sslmode ?? "prefer")) return shown;
+  const checks = (["sslmode", "sslrootcert", "channel_binding"] as const).flatMap((name) => {
+    const value = parameters[name];
+    return value ? [`${name}=${encodeURIComponent(value)}`] : [];
+  });
+  return `${shown}${shown.includes("?") ? "&" : "?"}${checks.join("&")}`;
+}
+
 /** `postgres://HOST:PORT/DATABASE`, without user and password. */
 export function addressName({
   hosts,

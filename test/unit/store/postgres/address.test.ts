@@ -5,6 +5,7 @@ import { join } from "node:path";
 import {
   addressProblem,
   parseAddress,
+  reportedAddress,
   shownAddress,
 } from "../../../../src/store/postgres/connection/address.ts";
 
@@ -127,4 +128,14 @@ describe("a PostgreSQL URL", () => {
       expect(addressProblem(url)).not.toContain("w@");
     }
   });
+});
+
+test("the URL for doctor keeps the checks of the server, but no secret and no weaker mode", () => {
+  const url =
+    "postgres://me:pw@a/db?schema=s&sslmode=verify-full&sslrootcert=/ca.pem&sslpassword=pw";
+  expect(reportedAddress(url)).toBe(
+    "postgres://a/db?schema=s&sslmode=verify-full&sslrootcert=%2Fca.pem",
+  );
+  expect(reportedAddress("postgres://me@a/db?ssl=true")).toBe("postgres://a/db?sslmode=require");
+  expect(reportedAddress("postgres://me@a/db?sslmode=disable")).toBe("postgres://a/db");
 });

@@ -1,16 +1,18 @@
-import type { TrackedAlarm } from "./tracked-alarm.ts";
+import { type AlarmTally, NO_ALARMS, type TrackedAlarm } from "./tracked-alarm.ts";
 
 /** Estimated bytes of an alarm in memory, without its key. */
 const ALARM_BYTES = 220;
 
-/** The pending or the failed alarms of one prefix, by key. A pool may forget its later alarms, which a scan finds again. */
+/** The rows of one prefix whose worst alarm has the same health, by key. A pool may forget its later alarms, which a scan finds again. */
 export class AlarmPool {
   readonly #byKey = new Map<string, TrackedAlarm>();
   #bytes = 0;
   /** The pool has all alarms before this time, and accepts none after it. Infinity: it has forgotten none. */
   #horizon = Infinity;
-  /** Numbers of alarms at the end of the last scan: in the table, and in the pool. */
-  #lastScan = { stored: 0, tracked: 0 };
+  /** The alarms of the rows in the pool. */
+  readonly #tally = { ...NO_ALARMS };
+  /** At the end of the last scan: the alarms in the table, and the number of rows in the pool. */
+  #lastScan = { stored: NO_ALARMS, tracked: 0 };
   #isScanning = false;
   /** Whether an alarm has changed or ended since the last scan began. Otherwise a scan would keep the same alarms. */
   #hasChanged = false;
@@ -31,9 +33,14 @@ export class AlarmPool {
     return this.#horizon === Infinity && !this.#isScanning;
   }
 
-  /** Number of alarms in the table. An incomplete pool takes it from the last scan. */
-  get count(): number {
-    return this.isComplete ? this.size : Math.max(this.size, this.#lastScan.stored);
+  /** The alarms in the table. An incomplete pool takes their numbers from the last scan, unless it has more itself. */
+  get tally(): AlarmTally {
+    const stored = this.isComplete ? NO_ALARMS : this.#lastScan.stored;
+    return {
+      pending: Math.max(this.#tally.pending, stored.pending),
+      retrying: Math.max(this.#tally.retrying, stored.retrying),
+      failed: Math.max(this.#tally.failed, stored.failed),
+    };
   }
 
   get(key: string): TrackedAlarm | undefined {
@@ -48,7 +55,7 @@ export class AlarmPool {
   add(alarm: TrackedAlarm): boolean {
     if (alarm.at > this.#horizon) return false;
     this.#byKey.set(alarm.key, alarm);
-    this.#bytes += bytesOf(alarm);
+    this.#count(alarm, 1);
     return true;
   }
 
@@ -82,10 +89,13 @@ export class AlarmPool {
     this.#hasChanged = false;
   }
 
-  /** `stored` is the number of this pool's alarms that the scan has found. */
-  endScan(stored: number): void {
+  /** `stored` counts the alarms of this pool's rows that the scan has found. */
+  endScan(stored: AlarmTally): void {
     this.#isScanning = false;
-    this.#lastScan = { stored: this.#horizon === Infinity ? 0 : stored, tracked: this.size };
+    this.#lastScan = {
+      stored: this.#horizon === Infinity ? NO_ALARMS : stored,
+      tracked: this.size,
+    };
   }
 
   /** Whether a forgotten alarm is due by this time of the wall clock, or half of the tracked ones have gone. */
@@ -96,8 +106,15 @@ export class AlarmPool {
 
   #remove(alarm: TrackedAlarm): void {
     this.#byKey.delete(alarm.key);
-    this.#bytes -= bytesOf(alarm);
+    this.#count(alarm, -1);
     this.onRemoved(alarm);
+  }
+
+  #count(alarm: TrackedAlarm, sign: 1 | -1): void {
+    this.#bytes += sign * bytesOf(alarm);
+    this.#tally.pending += sign * alarm.tally.pending;
+    this.#tally.retrying += sign * alarm.tally.retrying;
+    this.#tally.failed += sign * alarm.tally.failed;
   }
 }
 

@@ -13,8 +13,12 @@ export interface AlarmTally {
   readonly failed: number;
 }
 
+export const NO_ALARMS: AlarmTally = { pending: 0, retrying: 0, failed: 0 };
+
+export type AlarmHealth = ReturnType<typeof healthOf>;
+
 /** All rows with one alarm share these tallies, which saves memory. */
-const TALLY_OF: Readonly<Record<ReturnType<typeof healthOf>, AlarmTally>> = {
+const TALLY_OF: Readonly<Record<AlarmHealth, AlarmTally>> = {
   healthy: { pending: 1, retrying: 0, failed: 0 },
   retrying: { pending: 1, retrying: 1, failed: 0 },
   failed: { pending: 0, retrying: 0, failed: 1 },
@@ -45,13 +49,14 @@ export interface TrackedAlarm extends HeapEntry {
 }
 
 /** `row` must not be a tombstone. */
-export function trackedAlarmOf({ key, timestamp, alarms }: AlarmRow): TrackedAlarm {
+export function trackedAlarmOf(row: AlarmRow): TrackedAlarm {
+  const { key, timestamp, alarms } = row;
   const at = alarms.reduce((first, [, alarm]) => Math.min(first, alarm.at ?? NEVER), NEVER);
   return {
     key,
     timestamp,
     at,
-    tally: alarms.map(([, alarm]) => TALLY_OF[healthOf(alarm)]).reduce(sumOfTallies),
+    tally: tallyOf(row),
     hasOpenAttempt: alarms.some(([, { unended }]) => unended !== undefined),
     stage: "unscheduled",
     checkAt: at,
@@ -59,6 +64,17 @@ export function trackedAlarmOf({ key, timestamp, alarms }: AlarmRow): TrackedAla
     pauses: 0,
     isInProgress: false,
   };
+}
+
+/** `row` must not be a tombstone. */
+export function tallyOf({ alarms }: AlarmRow): AlarmTally {
+  return alarms.map(([, alarm]) => TALLY_OF[healthOf(alarm)]).reduce(sumOfTallies);
+}
+
+/** The health of the worst of these alarms. */
+export function worstHealthOf({ retrying, failed }: AlarmTally): AlarmHealth {
+  if (failed > 0) return "failed";
+  return retrying > 0 ? "retrying" : "healthy";
 }
 
 export function sumOfTallies(a: AlarmTally, b: AlarmTally): AlarmTally {

@@ -4,7 +4,11 @@ import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import type { PrefixAlarmCounts } from "../../../src/states/alarms/prefix-ringer.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
-import { ALARM_ROWS, type StoredAlarm } from "../../../src/states/stored-alarm.ts";
+import {
+  ALARM_ROWS,
+  NAMED_ALARM_ROWS,
+  type StoredAlarm,
+} from "../../../src/states/stored-alarm.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
 
@@ -102,6 +106,14 @@ export class AlarmStory extends Story {
     const { database } = this.cluster;
     if (hasState) database.insertLogRow(key, `row-${this.#rows++}`, "{}", "elsewhere:1");
     database.insertLogRow(ALARM_ROWS + key, `row-${this.#rows++}`, value, "elsewhere:1");
+  }
+
+  /** Like `insert`, for named alarms. */
+  insertNamed(key: string, alarms: Readonly<Record<string, StoredAlarm>>): void {
+    const { database } = this.cluster;
+    database.insertLogRow(key, `row-${this.#rows++}`, "{}", "elsewhere:1");
+    const value = JSON.stringify(alarms);
+    database.insertLogRow(NAMED_ALARM_ROWS + key, `row-${this.#rows++}`, value, "elsewhere:1");
   }
 
   /** Passes time until the handlers of all keys have begun. Returns the milliseconds. */

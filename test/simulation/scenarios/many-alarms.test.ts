@@ -1,8 +1,11 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
+import { AlarmService, NoticeOutcome } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
+import { serve } from "../../../src/rpc/port.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { LeaderAlarms } from "../../../src/states/alarms/leader-alarms.ts";
+import { NAMED_ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed } from "../world/changed-store.ts";
@@ -26,7 +29,7 @@ class ScaleStory extends AlarmStory {
     this.pass(11_000);
   }
 
-  lead({ pageMs = 10, maxBytes = Infinity }): LeaderAlarms {
+  lead({ pageMs = 10, maxBytes = Infinity, routes = this.leader.core.routes }): LeaderAlarms {
     const { address, machine, core } = this.leader;
     const log = this.cluster.database.connect().log as LogStore;
     const newest: LogStore["newest"] = async (prefix, at, start, size) => {
@@ -41,7 +44,7 @@ class ScaleStory extends AlarmStory {
       logger: { ...silentLogger, warn: core.logger.warn },
       peers: this.cluster.network.peersOf(address, machine),
       self: address,
-      routes: () => core.routes,
+      routes: () => routes,
       owners: core.owners,
       log: core.log,
       store: changed(log, { newest }),
@@ -147,4 +150,54 @@ test("more failed alarms than fit into memory are counted until their retry, and
     prefixes: [{ pending: 0, failed: 0 }, {}],
     partial: false,
   });
+});
+
+test("among five times more named alarms than fit into memory, troubled ones count although their rows are due last", () => {
+  const story = new ScaleStory();
+  const [soon, late] = [{ at: story.wallMs + HOUR_MS }, { at: story.wallMs + 30 * HOUR_MS }];
+  const failed = { attempts: 3, error: "declined" };
+  for (const key of story.keys("games/", 500))
+    story.insertNamed(key, { charge: soon, renew: late });
+  story.insertNamed("games/failed", { charge: failed, renew: late });
+  story.insertNamed("games/retrying", { charge: { ...failed, ...late }, renew: late });
+  const alarms = story.lead({ maxBytes: SMALL_BYTES });
+  story.pass(1_000);
+  expect(alarms.count()).toMatchObject({
+    prefixes: [{ pending: 1_003, retrying: 1, failed: 1 }, {}],
+    partial: true,
+  });
+
+  // The leader follows the changes of these counts without a scan.
+  const { pages } = story;
+  const write = (key: string, charge: object) => {
+    const value = JSON.stringify({ charge, renew: late });
+    story.value(story.leader.core.log.put(NAMED_ALARM_ROWS + key, value));
+    story.pass(100);
+    return alarms.count().prefixes[0]?.failed;
+  };
+  expect([write("games/00499", failed), write("games/failed", late)]).toEqual([2, 1]);
+  expect(story.pages).toBe(pages);
+});
+
+test("more rows with a failed alarm than fit into memory all count, and their other alarms are notified on time", () => {
+  const story = new ScaleStory();
+  const keys = story.keys("games/", 300);
+  const charge = { attempts: 3, error: "declined" };
+  const start = story.wallMs + 60_000;
+  const timeOf = (key: string) => start + (300 - Number(key.slice(-5))) * 400;
+  for (const key of keys) story.insertNamed(key, { charge, renew: { at: timeOf(key) } });
+  const delays = new Map<string, number>();
+  const owner = serve(AlarmService.method.ringNamedAlarms, async ({ notices }) => {
+    for (const { key } of notices) {
+      delays.getOrInsert(key, story.wallMs - timeOf(key));
+      await story.leader.core.log.put(NAMED_ALARM_ROWS + key, JSON.stringify({ charge }));
+    }
+    return { results: notices.map(() => ({ outcome: NoticeOutcome.ENDED })) };
+  });
+  const alarms = story.lead({ maxBytes: SMALL_BYTES, routes: [owner] });
+  story.pass(1_000);
+  expect(alarms.count()).toMatchObject({ prefixes: [{ pending: 300, failed: 300 }, {}] });
+  story.until("all are notified", 200_000, () => delays.size === keys.length);
+  expect(Math.max(...delays.values())).toBeLessThan(50);
+  expect(alarms.count()).toMatchObject({ prefixes: [{ failed: 300 }, {}] });
 });

@@ -50,6 +50,8 @@ export interface LogOptions extends LeaderAccess {
   readonly ownDeclarers: (prefix: string) => MemberDeclarers;
   /** null: keep all versions. */
   readonly retention: Retention | null;
+  /** Replaces the memory of each `TtlSchedule`, in bytes. */
+  readonly ttlScheduleBytes?: number | undefined;
 }
 
 /** Options of the parts of a log that has a table. */

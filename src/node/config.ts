@@ -53,6 +53,8 @@ export interface NodeConfig extends Handlers {
   readonly sharder: SharderOptions | undefined;
   /** Versions to keep per key while this node leads; null: all. */
   readonly retention: Retention | null;
+  /** Only in tests: bytes of the leader's memory for keys with a ttl, so few keys exceed it. */
+  readonly ttlScheduleBytes?: number | undefined;
   readonly spill: SpillCapacity;
   /** Limits for messages and streams. The receiver's limits count, so nodes may have different ones. */
   readonly limits?: StreamLimits | undefined;

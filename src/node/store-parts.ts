@@ -110,6 +110,7 @@ export function createStoreParts(options: StorePartsOptions): StoreParts {
     pollMs: config.gossip.syncIntervalMs,
     hasCutOffMember: () => election.isAskedToYield || groups.hasSuspect(),
     retention: config.retention,
+    ttlScheduleBytes: config.ttlScheduleBytes,
     otherLocks: () => otherLocks(store.lock, lockName),
     ownDeclarers: (prefix) => ({
       byNode: config.statePrefixes?.includes(prefix) === true,

@@ -12,7 +12,7 @@ import {
   type StoredEntry,
 } from "../../store/ports.ts";
 import { BackgroundLoop } from "./background-loop.ts";
-import { type DueKind, type DueRow, duePrefix, parseDueRow } from "./due-rows.ts";
+import { dueKey, type DueKind, type DueRow, duePrefix, parseDueRow } from "./due-rows.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -100,13 +100,25 @@ export class DueScan<Kind extends DueKind> {
   constructor(
     private readonly store: LogStore,
     private readonly kind: Kind,
-    private readonly position: number,
+    readonly position: number,
+    /** Only the due rows of keys with this prefix are read. */
+    private readonly keyPrefix = "",
   ) {}
+
+  /** Whether the last page has ended among the due rows of keys with this prefix. */
+  isWithin(keyPrefix: string): boolean {
+    return this.#after?.startsWith(duePrefix(this.kind) + keyPrefix) === true;
+  }
+
+  /** Makes the next page start after this key's due row. */
+  continueAfter(key: string): void {
+    this.#after = dueKey(this.kind, key);
+  }
 
   async nextPage(): Promise<(DueRow & { readonly kind: Kind })[]> {
     const { store, kind, position } = this;
     const { entries, next } = await store.newest(
-      duePrefix(kind),
+      duePrefix(kind) + this.keyPrefix,
       position,
       this.#after,
       PAGE,

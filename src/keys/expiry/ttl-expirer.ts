@@ -1,11 +1,11 @@
 import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
-import { DueScan } from "./due-reader.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
-import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
+import { TtlReader, type TtlReaderOptions } from "./ttl-reader.ts";
+import { type TtlRow, TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 
-/** Memory for the schedule: about 110,000 short keys. */
-const SCHEDULE_BYTES = 32 * 1024 * 1024;
+/** Memory for a schedule: about 110,000 short keys, and 25,000 ids. Where a scan finds forgotten ids, they get as much as keys. */
+const SCHEDULE_BYTES = { keys: 32 * 1024 * 1024, ids: 8 * 1024 * 1024 } as const;
 /**
  * Maximum keys of a batch, and batches in flight. The committer divides a batch among its commits. The next batch is
  * looked up and queued meanwhile, so the database does not wait for the leader.
@@ -15,40 +15,49 @@ const BATCH = { keys: 300, inFlight: 2 } as const;
 const STEP_KEYS = 25_000;
 /** Minimum milliseconds between steps with less than a full batch. */
 const COLLECT_MS = 50;
-/** Milliseconds before the schedule's horizon at which the forgotten versions are read again. */
-const REFILL_AHEAD_MS = 30_000;
 /** After this multiple of a ttl the monotonic clock decides alone. That clock may be 5 % fast. */
 const CERTAIN_TTLS = 1.06;
 
-type Unscheduled = Omit<TtlVersion, "checkAt">;
 type TtlStart = Pick<TtlVersion, "timestamp" | "ttlMs">;
 
-/** Purges keys whose ttl has passed by both the monotonic clock and the log's time, or certainly by the first. */
+/** Purges the keys of one group whose ttl has passed by both the monotonic clock and the log's time, or certainly by the first. */
 export class TtlExpirer {
   readonly loop: BackgroundLoop;
-  readonly #schedule = new TtlSchedule(SCHEDULE_BYTES);
+  readonly #schedule: TtlSchedule;
+  readonly #reader: TtlReader;
   /** Versions that have left the schedule, sorted by key, and when the first of them was due. */
   #due: { readonly versions: TtlVersion[]; readonly since: number } | null = null;
-  /** Fills the schedule: at the start of the term, and before its horizon. */
-  #scan: DueScan<"ttl"> | null;
   /** While purges fail: when the first of them was due, and when the last is repeated. */
   #failing: { readonly since: number; readonly retryAt: number } | null = null;
 
   constructor(
     private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
+    options: TtlReaderOptions,
   ) {
-    this.#scan = new DueScan(term.store, "ttl", timeline.position);
+    const maxBytes =
+      term.options.ttlScheduleBytes ??
+      SCHEDULE_BYTES[options.scansForChanges ? "keys" : options.group];
+    this.#schedule = new TtlSchedule(maxBytes, (timestamp, checkAt) =>
+      this.#reader.forget(timestamp, checkAt),
+    );
+    this.#reader = new TtlReader(term, timeline, this.#schedule, options);
     this.loop = new BackgroundLoop(term, {
       what: "expire keys",
       step: () => this.#step(),
-      dueSince: () =>
-        Math.max(timeline.start.at, Math.min(this.#failing?.since ?? Infinity, this.#nextDueAt)),
+      dueSince: () => Math.max(timeline.start.at, this.#firstDueAt),
     });
-    this.loop.runBy(term.clock.now());
   }
 
-  add(version: Unscheduled): void {
+  /** Starts to read the due rows from before the term. */
+  readInherited(): void {
+    this.#reader.startScan();
+    this.loop.runBy(this.term.clock.now());
+  }
+
+  /** Called with each due row that is written during the term. */
+  add(version: TtlRow): void {
+    this.#reader.observe(version);
     this.#schedule.add(version, this.#endOf(version));
     this.loop.runBy(this.#nextStepAt(COLLECT_MS));
   }
@@ -60,7 +69,7 @@ export class TtlExpirer {
   }
 
   async #step(): Promise<number> {
-    await this.#refill();
+    await this.#reader.read();
     const now = this.term.clock.now();
     this.#due ??= {
       since: this.#schedule.nextAt,
@@ -74,7 +83,7 @@ export class TtlExpirer {
     }
     this.#due = null;
     if (this.#failing !== null && this.#failing.retryAt <= now) this.#failing = null;
-    return this.#scan === null ? this.#nextStepAt(pauseMs) : 0;
+    return this.#reader.nextAt <= this.term.clock.now() ? 0 : this.#nextStepAt(pauseMs);
   }
 
   /** Takes batches from the list until it is empty. A batch that throws returns to the list. */
@@ -94,24 +103,14 @@ export class TtlExpirer {
     return this.#due?.since ?? this.#schedule.nextAt;
   }
 
+  /** Includes the versions that have failed, and those that are forgotten. */
+  get #firstDueAt(): number {
+    return Math.min(this.#failing?.since ?? Infinity, this.#nextDueAt, this.#reader.firstDueAt);
+  }
+
   #nextStepAt(minPauseMs: number): number {
-    const at = Math.min(this.#nextDueAt, this.#refillAt);
+    const at = Math.min(this.#nextDueAt, this.#reader.nextAt);
     return Math.max(at, this.term.clock.now() + minPauseMs);
-  }
-
-  get #refillAt(): number {
-    const { horizon, isLow } = this.#schedule;
-    return isLow ? horizon - REFILL_AHEAD_MS : Infinity;
-  }
-
-  async #refill(): Promise<void> {
-    if (this.#scan === null) {
-      if (this.term.clock.now() < this.#refillAt) return;
-      this.#schedule.horizon = Infinity;
-      this.#scan = new DueScan(this.term.store, "ttl", this.timeline.position);
-    }
-    for (const row of await this.#scan.nextPage()) this.#schedule.add(row, this.#endOf(row));
-    if (this.#scan.isComplete) this.#scan = null;
   }
 
   async #expire(versions: readonly TtlVersion[]): Promise<void> {

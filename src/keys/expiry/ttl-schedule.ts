@@ -4,8 +4,11 @@ import type { DueVersion } from "./due-rows.ts";
 /** Estimated bytes of an entry in memory, without its texts. */
 const ENTRY_BYTES = 200;
 
-export interface TtlVersion extends DueVersion {
+export interface TtlRow extends DueVersion {
   readonly ttlMs: number;
+}
+
+export interface TtlVersion extends TtlRow {
   /** The moment of the next check. */
   readonly checkAt: number;
 }
@@ -17,30 +20,37 @@ type Entry = TtlVersion & HeapEntry;
  * the schedule forgets the later half. The table still has their due rows.
  */
 export class TtlSchedule {
-  /** The earliest `checkAt` of a forgotten version. Until it is reset, the schedule accepts only earlier versions. */
-  horizon = Infinity;
   readonly #heap = new MomentHeap<Entry>();
   readonly #byKey = new Map<string, Entry>();
   #bytes = 0;
+  /** Applies after the later half was forgotten, until only `untilSize` versions are left. */
+  #limit = { horizon: Infinity, untilSize: 0 };
 
-  constructor(private readonly maxBytes: number) {}
+  /** `onForgotten` is called for each version that is dropped or not accepted for lack of memory. */
+  constructor(
+    private readonly maxBytes: number,
+    private readonly onForgotten: (timestamp: number, checkAt: number) => void,
+  ) {}
 
   /** The earliest `checkAt`; Infinity if the schedule is empty. */
   get nextAt(): number {
     return this.#heap.nextAt;
   }
 
-  /** Whether most of the capacity is free. */
-  get isLow(): boolean {
-    return this.#bytes < this.maxBytes / 4;
+  /** The schedule accepts only versions before this moment. Infinity once half of the kept ones have gone. */
+  get horizon(): number {
+    return this.#limit.horizon;
   }
 
   /** Adds the version, unless the schedule has a newer one of its key. */
-  add({ key, id, timestamp, ttlMs }: Omit<TtlVersion, "checkAt">, checkAt: number): void {
+  add({ key, id, timestamp, ttlMs }: TtlRow, checkAt: number): void {
     const known = this.#byKey.get(key);
     if (known !== undefined && known.timestamp > timestamp) return;
     if (known !== undefined) this.#remove(known);
-    if (checkAt >= this.horizon) return;
+    if (checkAt >= this.horizon) {
+      this.onForgotten(timestamp, checkAt);
+      return;
+    }
     const entry = { key, id, timestamp, ttlMs, checkAt, index: 0 };
     this.#byKey.set(key, entry);
     this.#bytes += bytesOf(entry);
@@ -63,12 +73,20 @@ export class TtlSchedule {
   #forget(entry: Entry): void {
     this.#byKey.delete(entry.key);
     this.#bytes -= bytesOf(entry);
+    if (this.#byKey.size <= this.#limit.untilSize) this.#limit.horizon = Infinity;
   }
 
   #forgetLaterHalf(): void {
     const later = this.#heap.takeLaterHalf();
-    this.horizon = (later[0] as Entry).checkAt;
-    for (const entry of later) this.#forget(entry);
+    for (const entry of later) {
+      this.#forget(entry);
+      this.onForgotten(entry.timestamp, entry.checkAt);
+    }
+    const { size } = this.#byKey;
+    this.#limit = {
+      horizon: size > 0 ? (later[0] as Entry).checkAt : Infinity,
+      untilSize: size / 2,
+    };
   }
 }
 

@@ -1,13 +1,17 @@
 // Many keys expire at one moment, while callers put other keys. Each expiry writes a tombstone, and a row that hides the key's
-// history. These inserts take a share of each commit, for which the other puts wait.
+// history. These inserts take a share of each commit, for which the other puts wait. `--with 0bebc475` adds that
+// release's nodes, from its source.
+import { join } from "node:path";
 import type { HedgerowNode } from "../../src/index.ts";
+import { LAST_RELEASE } from "../../test/kit/released.ts";
 import { joined, startNodes } from "../contenders/node.ts";
 import type { Benchmark, Sample } from "../harness/harness.ts";
 import { Histogram } from "../harness/histogram.ts";
 import { VALUE } from "../harness/keys.ts";
 import type { Server } from "../harness/pair.ts";
 import { waitUntil } from "../harness/processes.ts";
-import { alwaysAtMost, atLeast } from "../harness/targets.ts";
+import { alwaysAtMost, atLeast, atLeastOf, timesAsFast } from "../harness/targets.ts";
+import { buildRelease } from "./client/client-drivers.ts";
 
 const OURS = "ours, from a follower";
 const KEYS = 100_000;
@@ -71,12 +75,12 @@ async function expireAll(node: HedgerowNode, prefix: string): Promise<Sample> {
 
 /** The benchmark on the store of this leader. A round takes about 45 s. */
 export function expiryBenchmark(
-  startLeader: () => Promise<Server>,
+  startLeader: (library: string) => Promise<Server>,
   limits: Readonly<Partial<Record<"latest" | "p99Ms", number>>>,
 ): Benchmark {
-  const start = async () => {
+  const start = async (library = "") => {
     await using stack = new AsyncDisposableStack();
-    const { info } = stack.use(await startLeader());
+    const { info } = stack.use(await startLeader(library));
     const node = stack.use(await joined(info, 2));
     const running = stack.move();
     let round = 0;
@@ -85,6 +89,8 @@ export function expiryBenchmark(
       [Symbol.asyncDispose]: () => running.disposeAsync(),
     };
   };
+  const released = LAST_RELEASE.name;
+  const startReleased = async () => start(join(await buildRelease(LAST_RELEASE), "src/index.ts"));
   return {
     summary: "100,000 keys whose ttl ends at one moment, while 16 callers put other keys",
     cases: [
@@ -96,10 +102,15 @@ export function expiryBenchmark(
           { key: "perSecond", title: "other puts/s", digits: 0 },
           { key: "p99Ms", title: "their p99 ms", digits: 1 },
         ],
-        contenders: [{ name: OURS, role: "ours", start }],
+        contenders: [
+          { name: OURS, role: "ours", start: () => start() },
+          { name: released, role: "peer", isOptional: true, start: startReleased },
+        ],
         targets: [
           ...Object.entries(limits).map(([key, limit]) => alwaysAtMost(OURS, limit, key)),
           atLeast(OURS, 0, "earliest"),
+          timesAsFast(OURS, 0.95, released, "latest"),
+          atLeastOf(OURS, 0.95, released),
         ],
         warmUpSeconds: 0,
       },
@@ -107,4 +118,7 @@ export function expiryBenchmark(
   };
 }
 
-export const benchmark = expiryBenchmark(() => startNodes(1), { latest: 10 });
+export const benchmark = expiryBenchmark(
+  (library) => startNodes(1, undefined, undefined, library),
+  { latest: 10 },
+);

@@ -18,11 +18,19 @@ export interface NodeStore extends Info {
   readonly emulator: string;
 }
 
-/** Starts nodes on a new SQLite file, or on `store`. The first one leads. If `count` is 0, the calling node leads. */
-export async function startNodes(count: number, core?: number, store?: NodeStore): Promise<Server> {
+/**
+ * Starts nodes on a new SQLite file, or on `store`. The first one leads. If `count` is 0, the calling node leads.
+ * `library` is the path of another release's library, which all nodes then run.
+ */
+export async function startNodes(
+  count: number,
+  core?: number,
+  store?: NodeStore,
+  library = "",
+): Promise<Server> {
   const stack = new AsyncDisposableStack();
   try {
-    let info: Info = { ...(store ?? (await newFile(stack))), members: 0 };
+    let info: Info = { ...(store ?? (await newFile(stack))), members: 0, library };
     for (let members = 1; members <= count; members++) {
       info = stack.use(await roleServer(import.meta.path, { ...info, members }, core)).info;
     }
@@ -40,9 +48,15 @@ export async function newFile(stack: AsyncDisposableStack): Promise<NodeStore> {
 }
 
 /** All other options have their defaults: mutual TLS, fenced and durable writes. */
-export async function joined({ store, emulator }: Info, members: number): Promise<HedgerowNode> {
+export async function joined(
+  { store, emulator, library }: Info,
+  members: number,
+): Promise<HedgerowNode> {
   process.env.SPANNER_EMULATOR_HOST = String(emulator);
-  const node = await Hedgerow.start({
+  const version: { Hedgerow: typeof Hedgerow } = library
+    ? await import(String(library))
+    : { Hedgerow };
+  const node = await version.Hedgerow.start({
     store: String(store),
     address: `127.0.0.1:${freePort()}`,
     onSend: (data) => data,

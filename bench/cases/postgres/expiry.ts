@@ -3,6 +3,6 @@ import { expiryBenchmark } from "../expiry.ts";
 import { onPostgres } from "./server.ts";
 
 export const benchmark = expiryBenchmark(
-  () => onPostgres((store) => startNodes(1, undefined, store)),
+  (library) => onPostgres((store) => startNodes(1, undefined, store, library)),
   { latest: 30, p99Ms: 40 },
 );

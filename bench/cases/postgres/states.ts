@@ -8,12 +8,13 @@
 // - Trimming begins a minute after the writes. `--case "500 keys" --rounds 1 --seconds 120` includes its cost.
 // - "neither feature" also runs the nodes and the Python client of 0.7.0. The ids of "a call with an id" are all new, and none
 //   expires during a run, so its figure lacks the cost of the expiry.
+// - `--with 0bebc475` adds that release's nodes and Python client to the steps and alarms.
 // - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
 import type { PostgresServer } from "../../../test/kit/postgres/server.ts";
-import { RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
+import { LAST_RELEASE, RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
 import { buildBinary, buildRelease } from "../client/client-drivers.ts";
 import type { Benchmark, Case, Contender, Sample } from "../../harness/harness.ts";
 import { Histogram } from "../../harness/histogram.ts";
@@ -32,7 +33,13 @@ import {
   StateCluster,
   type StateClusterOptions,
 } from "./state-cluster.ts";
-import { alwaysAtMost, atMost, atMostTimes } from "../../harness/targets.ts";
+import {
+  alwaysAtMost,
+  atLeastOf,
+  atMost,
+  atMostTimes,
+  timesAsFast,
+} from "../../harness/targets.ts";
 import { startPostgres } from "./server.ts";
 
 const STEP = "step";
@@ -50,6 +57,8 @@ const BURST = scaled(10_000);
 const PUTS_AT_ONCE = 100;
 /** A round fails if its alarms take longer. */
 const GIVE_UP_MS = 120_000;
+/** Minimum share of the last release's speed. */
+const RELEASE_SHARE = 0.95;
 
 interface Bed {
   readonly server: PostgresServer;
@@ -80,6 +89,14 @@ function onCluster(
       return { measure, [Symbol.asyncDispose]: () => running.disposeAsync() };
     },
   };
+}
+
+/** The last release as an optional contender. */
+function onLastRelease(
+  handlers: StateClusterOptions["handlers"],
+  prepare: (bed: Bed) => Measure | Promise<Measure>,
+): Contender {
+  return { ...onCluster(LAST_RELEASE.name, handlers, prepare, LAST_RELEASE), isOptional: true };
 }
 
 /** Processor time so far of the nodes, the services and PostgreSQL, in µs. */
@@ -168,8 +185,12 @@ function stepCase(load: StepLoad): Case {
     contenders: [
       onCluster(STEP, "steps", (bed) => prepareSteps(bed, load)),
       onCluster(RECIPE, "recipe", (bed) => prepareSteps(bed, load)),
+      onLastRelease("steps", (bed) => prepareSteps(bed, load)),
     ],
-    targets: load.bound === undefined ? [] : [atMostTimes(STEP, load.bound, RECIPE, "cpuUs")],
+    targets: [
+      ...(load.bound === undefined ? [] : [atMostTimes(STEP, load.bound, RECIPE, "cpuUs")]),
+      atLeastOf(STEP, RELEASE_SHARE, LAST_RELEASE.name),
+    ],
   };
 }
 
@@ -197,6 +218,21 @@ function featureCases(): Case[] {
     baseline: baseline.name,
     contenders: [...others, baseline],
   });
+  const featureCase = (
+    title: string,
+    baseline: Contender,
+    name: string,
+    handlers: "steps" | "names",
+    own: Partial<StepLoad>,
+  ): Case => ({
+    ...caseOf(
+      title,
+      baseline,
+      contender(name, handlers, own),
+      onLastRelease(handlers, (bed) => prepareSteps(bed, { ...load, ...own })),
+    ),
+    targets: [atLeastOf(name, RELEASE_SHARE, LAST_RELEASE.name)],
+  });
   const release = RELEASE_32E72245;
   const released = onCluster(release.name, "steps", (bed) => prepareSteps(bed, load), release);
   return [
@@ -204,16 +240,16 @@ function featureCases(): Case[] {
       ...caseOf("neither feature", released, contender(STEP, "steps")),
       targets: [atMostTimes(STEP, 1.05, release.name, "cpuUs")],
     },
-    caseOf(
+    featureCase(
       "a named alarm",
       contender("without a name", "steps", { verb: "alarm" }),
-      contender("with a name", "names", { verb: "named" }),
+      "with a name",
+      "names",
+      { verb: "named" },
     ),
-    caseOf(
-      "a call with an id",
-      contender("without an id", "steps"),
-      contender("with an id", "steps", { hasIds: true }),
-    ),
+    featureCase("a call with an id", contender("without an id", "steps"), "with an id", "steps", {
+      hasIds: true,
+    }),
   ];
 }
 
@@ -303,8 +339,14 @@ export const benchmark: Benchmark = {
         { key: "cpuUs", title: "CPU µs for each", digits: 0 },
       ],
       warmUpSeconds: 0,
-      contenders: [onCluster(ALARMS, "steps", (bed) => () => measureBurst(bed))],
-      targets: [alwaysAtMost(ALARMS, 20, "seconds")],
+      contenders: [
+        onCluster(ALARMS, "steps", (bed) => () => measureBurst(bed)),
+        onLastRelease("steps", (bed) => () => measureBurst(bed)),
+      ],
+      targets: [
+        alwaysAtMost(ALARMS, 20, "seconds"),
+        timesAsFast(ALARMS, RELEASE_SHARE, LAST_RELEASE.name, "seconds"),
+      ],
     },
   ],
 };

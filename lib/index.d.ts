@@ -1953,6 +1953,15 @@ interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName e
 }
 /** The value of the option `actors`. */
 type Actors = readonly Actor<any>[];
+/** The rows that an erasure of an actor has found and purged. */
+interface ErasedActor {
+    /** Whether the key had a state. The history of a deleted state is erased too. */
+    readonly hadState: boolean;
+    /** Number of erased alarms. */
+    readonly alarms: number;
+    /** Number of erased results of calls with an id. */
+    readonly ids: number;
+}
 
 /** No value has this type. Its text appears in the type checker's error. */
 interface NotJson<Problem extends string> {
@@ -2951,6 +2960,17 @@ declare class Hedgerow implements HedgerowNode {
     locks(options?: ClaimListOptions): Promise<ClaimsInfo>;
     revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
     revokePermit(name: string, owner: string, options?: CallOptions): Promise<Revocation>;
+    /**
+     * Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id. It waits
+     * for the key's running handler, by default for up to 30 s, and fires no alarm. A later call creates the actor again,
+     * even the retry of a call with an id, so stop its callers first. After an error, call it again. Throws
+     * `invalid_argument` for a key under no state prefix, and `not_supported` if the key's owner is older than 0.9.0.
+     *
+     * @example
+     * await using node = await Hedgerow.start({ keyStates: { "subs/": keyState({ initial: {}, onMessage() {} }) } });
+     * const { hadState, alarms, ids } = await node.eraseActor("subs/1");
+     */
+    eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
     stepDown(options?: StepDownOptions): Promise<StepDownResult>;
     spill(name: string, limits?: SpillLimits): SpillStore;
     findSpill(name: string): SpillStore;
@@ -3011,4 +3031,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

@@ -41,7 +41,7 @@ export type {
 export { jsonOf, textOf } from "./portable/message-data.ts";
 export type { ActorCalls, ActorHandle, ActorKey, ListedActor } from "./api/actor-handles.ts";
 export type { ActorParameter } from "./api/actor-parameters.ts";
-export type { Actor, ActorMethod, Actors } from "./api/actors.ts";
+export type { Actor, ActorMethod, Actors, ErasedActor } from "./api/actors.ts";
 export { actor, method } from "./portable/actor.ts";
 export { Integer } from "./portable/actor-arguments.ts";
 export type { AlarmHandler, KeyState, KeyStates, KeyStep, NamedAlarm } from "./api/key-states.ts";

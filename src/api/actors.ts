@@ -52,3 +52,13 @@ export interface Actor<
 /** The value of the option `actors`. */
 // biome-ignore lint/suspicious/noExplicitAny: each actor has its own type of state
 export type Actors = readonly Actor<any>[];
+
+/** The rows that an erasure of an actor has found and purged. */
+export interface ErasedActor {
+  /** Whether the key had a state. The history of a deleted state is erased too. */
+  readonly hadState: boolean;
+  /** Number of erased alarms. */
+  readonly alarms: number;
+  /** Number of erased results of calls with an id. */
+  readonly ids: number;
+}

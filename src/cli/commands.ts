@@ -170,6 +170,31 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
       },
     },
   },
+  actor: {
+    summary: "show, repair or erase one actor",
+    commands: {
+      show: {
+        summary: "print an actor's state, alarms and owner",
+        load: () => import("./actor/show.ts"),
+      },
+      "retry-alarm": {
+        summary: "run one failed or retrying alarm of an actor now",
+        load: () => import("./actor/retry-alarm.ts"),
+      },
+      "set-alarm": {
+        summary: "set one alarm of an actor, or give it another time",
+        load: () => import("./actor/set-alarm.ts"),
+      },
+      "cancel-alarm": {
+        summary: "remove one alarm of an actor, and keep its state",
+        load: () => import("./actor/cancel-alarm.ts"),
+      },
+      erase: {
+        summary: "erase an actor for good: its state, history, alarms and ids of calls",
+        load: () => import("./actor/erase.ts"),
+      },
+    },
+  },
   alarms: {
     summary:
       "count the actors' alarms of each state prefix, and list the retrying, late and failed ones",

@@ -191,16 +191,18 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     return readText(request, clock, maxBytes, shutdown, meter).finally(() => meter?.release());
   };
   app.route("/", demoRoutes(node, options.hostname, logger, clock, bodyOf));
-  app.all(`/${api.service.typeName}/*`, async (c) => {
-    const request = c.req.raw;
-    const response = await (unary(request, c.env) ??
-      batches(request, c.env) ??
-      streams(request, c.env) ??
-      noSuchMethod(request));
-    // `streams` rejects a content type without a body.
-    if (response.status !== 415) return response;
-    return wrongMediaType(c.req.path, request.headers.get("content-type"));
-  });
+  const apiPaths = api.services.map(({ typeName }) => `/${typeName}/*`);
+  for (const path of apiPaths)
+    app.all(path, async (c) => {
+      const request = c.req.raw;
+      const response = await (unary(request, c.env) ??
+        batches(request, c.env) ??
+        streams(request, c.env) ??
+        noSuchMethod(request));
+      // `streams` rejects a content type without a body.
+      if (response.status !== 415) return response;
+      return wrongMediaType(c.req.path, request.headers.get("content-type"));
+    });
   for (const service of TOOLS) {
     app.all(`/${service}/*`, async (c) => {
       tools ??= loadTools(); // at first use, since few callers need them

@@ -71,6 +71,12 @@ export class LogWriter {
     return this.#write(what, changes, conditionsOn(key, options), options);
   }
 
+  /** Purges up to 100 keys in one commit. */
+  purgeAll(keys: readonly string[], options: TransactionOptions): Promise<PutResult> {
+    const changes = keys.map((key) => ({ key, value: "", mark: TOMBSTONES.purge }));
+    return this.#write("purge", changes, [], options);
+  }
+
   /** Deletes or purges the keys that have a prefix now, page by page. Returns their number. */
   async removePrefix(
     what: Removal,

@@ -22,6 +22,13 @@ export function isAlarmName(name: unknown): name is string {
   return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
 }
 
+/** Throws `invalid_argument` for a name that no alarm can have. */
+export function checkAlarmName(what: string, name: string): void {
+  const shown = JSON.stringify(name.slice(0, 80));
+  const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
+  if (!isAlarmName(name)) throw usageError(`${what} has the invalid name ${shown}: ${fix}`);
+}
+
 /** Returns undefined without alarms. Throws `invalid_argument`. */
 export function alarmPoliciesOf(
   what: string,
@@ -32,10 +39,7 @@ export function alarmPoliciesOf(
   const policies = new Map<string, AlarmPolicy>();
   for (const alarm of declared) {
     const name = JSON.stringify(alarm.name.slice(0, 80));
-    if (!isAlarmName(alarm.name)) {
-      const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
-      throw usageError(`${what} has the invalid name ${name}: ${fix}`);
-    }
+    checkAlarmName(what, alarm.name);
     if (policies.has(alarm.name)) throw usageError(`${what} has the name ${name} twice: drop one`);
     policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));
   }

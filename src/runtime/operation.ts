@@ -62,6 +62,11 @@ export class Operation {
     return Math.max(0, this.deadline - this.clock.now());
   }
 
+  /** The options of a call that is part of this operation: the remaining time, and the caller's signal. */
+  limits(): { readonly timeoutMs: number; readonly signal: AbortSignal | undefined } {
+    return { timeoutMs: this.remainingMs(), signal: this.#caller };
+  }
+
   /** An operation with the same signals that ends at an earlier `deadline`; null if this one ends first. */
   endingAt(deadline: number): Operation | null {
     if (deadline >= this.deadline) return null;

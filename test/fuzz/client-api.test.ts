@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect } from "bun:test";
-import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { CLIENT_METHODS } from "../../src/rpc/client-services.ts";
 import { envelope } from "../../src/rpc/envelopes.ts";
 import { errorFromResponse } from "../../src/rpc/errors.ts";
 import { until } from "../kit/wait.ts";
@@ -90,13 +90,13 @@ function expectNoDefect(what: string, { status, body }: Answer): void {
 test("any request to any method of the client API gets a response, and errors name the client's fault", async () => {
   const failed = new Set<string>();
   await rounds(60, async (prng) => {
-    for (const method of HedgerowService.methods) {
+    for (const method of Object.values(CLIENT_METHODS)) {
       const types = prng.chance(0.5) ? JSON_TYPES : undefined;
       const hostile = types !== undefined || prng.chance(0.5) ? hostileJson : hostileBytes;
       const message = hostile(prng, method.input, PLAUSIBLE);
       const body = prng.chance(0.5) ? envelope(message) : message;
       const query = prng.chance(0.1) ? `?${encodeURIComponent(text(prng).toWellFormed())}` : "";
-      const url = `${URL}/${HedgerowService.typeName}/${method.name}${query}`;
+      const url = `${URL}/${method.parent.typeName}/${method.name}${query}`;
       const request = hostileRequest(prng, url, body, types);
       if (!request.headers.has("connect-timeout-ms"))
         request.headers.set("connect-timeout-ms", "20");
@@ -108,7 +108,11 @@ test("any request to any method of the client API gets a response, and errors na
       }
     }
   });
-  expect([...failed].sort()).toEqual(HedgerowService.methods.map(({ name }) => name).sort());
+  expect([...failed].sort()).toEqual(
+    Object.values(CLIENT_METHODS)
+      .map(({ name }) => name)
+      .sort(),
+  );
 });
 
 test("any body to a demo endpoint, and any path, gets plain text, or the format that the program accepts", async () => {

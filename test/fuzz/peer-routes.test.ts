@@ -1,12 +1,12 @@
 import { expect } from "bun:test";
 import { create } from "@bufbuild/protobuf";
-import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { LEASE_MS } from "../simulation/scenarios/world.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { hostileBytes } from "./kit/messages.ts";
+import { CLIENT_SERVICES } from "../../src/rpc/client-services.ts";
 import { PeerWorld, withoutFalseLeader } from "./kit/peer-world.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { nameOf, SERVICES } from "./schemas.ts";
@@ -18,7 +18,8 @@ const LONGEST_MS = 60_000;
 test("a node serves all methods between nodes", () => {
   const served = new PeerWorld(1).leader.core.routes.map(({ method }) => nameOf(method));
   const peers = SERVICES.filter(
-    ({ typeName }) => typeName.startsWith("hedgerow.") && typeName !== HedgerowService.typeName,
+    (service) =>
+      service.typeName.startsWith("hedgerow.") && !CLIENT_SERVICES.some((each) => each === service),
   );
   const methods = peers.flatMap((service) => service.methods.map(nameOf));
   // Batches and frames of links are not decoded by routes: peer-wire.test.ts, stream-frames.test.ts.

@@ -949,16 +949,19 @@ var POLICY_OPTIONS = ["attempts", "firstPauseMs", "longestPauseMs", "timeoutMs"]
 function isAlarmName(name) {
   return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
 }
+function checkAlarmName(what, name) {
+  const shown = JSON.stringify(name.slice(0, 80));
+  const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
+  if (!isAlarmName(name))
+    throw usageError(`${what} has the invalid name ${shown}: ${fix}`);
+}
 function alarmPoliciesOf(what, declared) {
   if (declared.length > MAX_NAMED_ALARMS)
     throw usageError(`${what} has ${declared.length} names: give at most ${MAX_NAMED_ALARMS}`);
   const policies = new Map;
   for (const alarm of declared) {
     const name = JSON.stringify(alarm.name.slice(0, 80));
-    if (!isAlarmName(alarm.name)) {
-      const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
-      throw usageError(`${what} has the invalid name ${name}: ${fix}`);
-    }
+    checkAlarmName(what, alarm.name);
     if (policies.has(alarm.name))
       throw usageError(`${what} has the name ${name} twice: drop one`);
     policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));

@@ -1,5 +1,9 @@
 import { HedgerowError } from "../../errors.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  CLIENT_METHODS,
+  CLIENT_SERVICES,
+  type ClientMethodName,
+} from "../../rpc/client-services.ts";
 import { unknownMethodError } from "../../rpc/errors.ts";
 import { pathOf } from "../../rpc/server.ts";
 import { type Permission, Scope } from "./scope.ts";
@@ -22,7 +26,7 @@ export interface ClientCall {
 }
 
 /** Required permission of each method of the client API. Holding a lock or permit counts as writing. */
-const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>> = {
+const METHODS: Readonly<Record<ClientMethodName, Permission>> = {
   status: "read",
   put: "write",
   transact: "write",
@@ -96,6 +100,9 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   finishDeliveries: "write",
   detach: "write",
   lookUpSharder: "read",
+  getActor: "read",
+  changeAlarm: "write",
+  eraseActor: "write",
 };
 
 /** Paths that need only "read". All other paths need "write". */
@@ -105,7 +112,7 @@ const READ_PATHS: ReadonlySet<string> = new Set([
   "/grpc.health.v1.Health/List",
   "/metrics",
   "/openapi.json",
-  ...Object.values(HedgerowService.method)
+  ...Object.values(CLIENT_METHODS)
     .filter(({ localName }) => METHODS[localName as keyof typeof METHODS] === "read")
     .map(pathOf),
 ]);
@@ -158,8 +165,8 @@ export function accessOf(
 
 /** Whether the path names a method of the client API that this release lacks. A newer client may call one that only reads. */
 function isUnknownPath(path: string): boolean {
-  const isOfClientApi = path.startsWith(`/${HedgerowService.typeName}/`);
-  return isOfClientApi && !HedgerowService.methods.some((method) => pathOf(method) === path);
+  const service = CLIENT_SERVICES.find(({ typeName }) => path.startsWith(`/${typeName}/`));
+  return service?.methods.every((method) => pathOf(method) !== path) === true;
 }
 
 export function bearerToken(authorization: string | null): string | null {

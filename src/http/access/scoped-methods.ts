@@ -10,11 +10,11 @@ import {
   type StatusResponse,
   type StatusResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { CLIENT_METHODS as methods } from "../../rpc/client-services.ts";
 import { foreignPartsOf } from "../../rpc/foreign-parts.ts";
 import { pathOf } from "../../rpc/server.ts";
 import type { Permission, Scope } from "./scope.ts";
 
-const { method: methods } = HedgerowService;
 type Methods = typeof methods;
 
 /** Returns `forbidden` unless the scope has the names in one field of a request. */
@@ -65,6 +65,9 @@ export const SCOPED_METHODS: {
   purge: { ...REMOVAL },
   sendToOwner: { key: writes },
   sendToOwnerOnce: { key: writes },
+  getActor: { key: reads },
+  changeAlarm: { key: writes },
+  eraseActor: { key: writes },
   publish: { messages: each((scope, { topic }) => scope.nameRefusal("write", topic)) },
   subscribe: { topic: reads },
   acquireLock: { name: holdsLock },

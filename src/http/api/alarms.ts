@@ -1,23 +1,11 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
-import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { usageError } from "../../errors.ts";
-import {
-  AlarmPhase,
-  type AlarmStatusSchema,
-  HedgerowService,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type AlarmPhase, HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
-import type { AlarmPhaseName, ListedAlarm } from "../../states/alarms/alarm-admin.ts";
+import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../states/alarms/listed-alarm.ts";
 
 const { method } = HedgerowService;
-
-const WIRE_PHASES: Readonly<Record<AlarmPhaseName, AlarmPhase>> = {
-  pending: AlarmPhase.PENDING,
-  late: AlarmPhase.LATE,
-  failed: AlarmPhase.FAILED,
-};
 
 /** Handlers that count, list and retry alarms. A node without a log table has none. `callerOf` gives a client's address. */
 export function alarmRoutes(
@@ -45,22 +33,4 @@ function phaseFromWire(phase: AlarmPhase): AlarmPhaseName {
   const [name] = Object.entries(WIRE_PHASES).find(([, wire]) => wire === phase) ?? [];
   if (name !== undefined) return name as AlarmPhaseName;
   throw usageError(`alarms: phase ${phase} is unknown: give pending, late or failed`);
-}
-
-function alarmToWire({
-  phase,
-  at,
-  name,
-  retrying,
-  ...same
-}: ListedAlarm): MessageInitShape<typeof AlarmStatusSchema> {
-  // Anyone can store a time that no Timestamp can hold.
-  const time = at === null ? undefined : timestampFromMs(Math.max(0, Math.round(at)));
-  return {
-    ...same,
-    ...(name !== "" && { name }),
-    ...(retrying && { retrying }),
-    phase: WIRE_PHASES[phase],
-    time,
-  };
 }

@@ -14,16 +14,16 @@ import {
 } from "@connectrpc/connect";
 import type { BroadcastReply } from "../../api/messages.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
-import {
-  type BroadcastRequest,
-  type BroadcastResponseSchema,
-  type ClusterReportSchema,
-  type GetRequest,
-  type NodeSettings,
+import type {
+  BroadcastRequest,
+  BroadcastResponseSchema,
+  ClusterReportSchema,
+  GetRequest,
+  NodeSettings,
   HedgerowService,
-  type OwnerResponseSchema,
-  type SendToOwnerRequest,
-  type StatusResponseSchema,
+  OwnerResponseSchema,
+  SendToOwnerRequest,
+  StatusResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
@@ -33,6 +33,7 @@ import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { passedCallers, withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
 import { type CallGates, callGates } from "../../concurrency/call-gates.ts";
+import { CLIENT_METHODS as methods, CLIENT_SERVICES } from "../../rpc/client-services.ts";
 import { fromConnectError } from "../../rpc/errors.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
 import { type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";
@@ -49,6 +50,7 @@ import {
 import { RevocableCalls } from "../access/revocable-calls.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { actorRoutes } from "./actors.ts";
 import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
@@ -73,12 +75,11 @@ import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
 import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
-const { method: methods } = HedgerowService;
 const { status, get, keys, list, send, owner, sendToOwner, sendToOwnerOnce } = methods;
 
 /** The client API of a node. All listeners share one instance, so they also share the holds of their clients. */
 export interface ClientApi {
-  readonly service: DescService;
+  readonly services: readonly DescService[];
   /** Unary methods. */
   readonly routes: readonly PeerRoute[];
   /** Methods that carry many calls each. */
@@ -116,6 +117,9 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   sendToOwnerOnce,
   methods.spillAppend,
   methods.spillFetch,
+  methods.getActor,
+  methods.changeAlarm,
+  methods.eraseActor,
 ]);
 
 export function createClientApi(
@@ -152,6 +156,10 @@ export function createClientApi(
     gate: gates.streamToLeader,
   });
   const revocable = tokens && new RevocableCalls(tokens);
+  const operatorOf = (call: ServedCall) => ({
+    caller: callerOf(call, limits),
+    scope: revocable?.scopeNameOf(call),
+  });
   const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
       const reporting = parts.processReporter.report(askProcesses); // never rejects
@@ -199,10 +207,8 @@ export function createClientApi(
     ...parts.spillCalls.clientRoutes,
     serve(methods.spillClose, (request) => spillClose(node, request)),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
-    ...operatorRoutes(parts, (call) => ({
-      caller: callerOf(call, limits),
-      scope: revocable?.scopeNameOf(call),
-    })),
+    ...operatorRoutes(parts, operatorOf),
+    ...actorRoutes(parts, operatorOf),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts),
     ...claimRoutes(node.address, parts),
@@ -238,7 +244,7 @@ export function createClientApi(
   const unsent = new UnsentReplies(clock, undefined, memory);
 
   return {
-    service: HedgerowService,
+    services: CLIENT_SERVICES,
     routes,
     batches,
     timeoutMs: defaultTimeoutMs,
@@ -292,6 +298,8 @@ export function createClientApi(
 /** The limit towards which a call of a method in GATED counts. */
 function kindOf(method: DescMethod, request: unknown, call: ServedCall): keyof CallGates {
   if (method === methods.spillAppend || method === methods.spillFetch) return "spill";
+  // These wait for a key's handler, which may wait for a write.
+  if (method === methods.changeAlarm || method === methods.eraseActor) return "messages";
   if (method !== sendToOwner && method !== sendToOwnerOnce)
     return method === send ? "messages" : "keys";
   const callers = passedCallers(

@@ -3,6 +3,7 @@ import { SpillFreeRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb
 import type { LeaderHint } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { encode } from "../../../src/rpc/codec.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
+import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { LEASE_MS, Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
@@ -26,6 +27,8 @@ export class PeerWorld {
   readonly #feeds: string[];
   /** A client's request with the handle of a spill store at each node. Its bytes fit all calls with a handle. */
   readonly #spillRequests: Uint8Array[];
+  /** The key of an actor with an alarm. The leader or the follower owns it. */
+  readonly #actor: string;
 
   constructor(seed: number) {
     const sharding = { shards: SHARDS, placement: "rendezvous" } as const;
@@ -60,7 +63,19 @@ export class PeerWorld {
       .semaphore(SEMAPHORE, LIMIT)
       .acquire(quietly)
       .catch(() => {});
-    this.story.pass(100);
+    this.story.pass(1_500); // the shards settle
+    this.#actor = this.#addActor();
+  }
+
+  #addActor(): string {
+    const { owners, log } = this.leader.core;
+    const keys = Array.from({ length: 10 * SHARDS }, (_, i) => `other/actor-${i}`);
+    const called = [this.leader.address, this.follower.address];
+    const isCalled = (key: string) => called.includes(owners.ownerOf(key)?.address ?? "");
+    const key = keys.find(isCalled) ?? "other/actor";
+    const alarm = { key: ALARM_ROWS + key, value: '{"error":"failed"}' };
+    this.story.outcome(log.writer.transact({ put: [{ key, value: "{}" }, alarm] }));
+    return key;
   }
 
   get routes(): readonly PeerRoute[] {
@@ -84,7 +99,7 @@ export class PeerWorld {
     const incarnations = own.map((member) => BigInt(member?.incarnation ?? 1));
     return {
       address: [...addresses, "10.0.0.9:8080"],
-      name: [...addresses, LOCK, "10.0.0.9:8080"],
+      name: [...addresses, LOCK, "10.0.0.9:8080", ""],
       target: addresses,
       member: addresses,
       holder: addresses,
@@ -101,7 +116,7 @@ export class PeerWorld {
       version: [0, 1, 2, 3, 100],
       stamp: [1n, 10n ** 15n, 2n ** 53n - 1n],
       token: tokens,
-      key: ["key", "other", "other/1", "other/2"],
+      key: ["key", "other", "other/1", this.#actor],
       call_id: ["call"],
       ttl_ms: [60_000],
       max_reply_bytes: [0],

@@ -32,7 +32,7 @@ export const UNARY_ROUTES = [
 export function conformanceApi(clock: Clock): ClientApi {
   const unsent = new UnsentReplies(clock);
   return {
-    service: ConformanceService,
+    services: [ConformanceService],
     routes: UNARY_ROUTES,
     batches: new Map(),
     timeoutMs: 60_000,

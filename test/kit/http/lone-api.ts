@@ -34,6 +34,7 @@ export function loneParts(clock: Clock): ClientParts {
   const capacity = { memoryBytes: 2 ** 20, diskBytes: 0, files: null };
   const spill = new Spill({ clock, logger: silentLogger, ...capacity });
   return {
+    actors: missingPart("an actor"),
     alarms: null,
     attachServer: null,
     batchSizes: new BatchSizes(),

@@ -1,136 +1,17 @@
 // Named alarms on simulated nodes: their attempts, their order, their rows, and what an operator sees.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import type { DescMethod } from "@bufbuild/protobuf";
-import type { KeyStep, NamedAlarm } from "../../../src/api/key-states.ts";
 import { StepRelay } from "../../../src/attach/step-relay.ts";
+import { OwnedActorService } from "../../../src/gen/hedgerow/v1/actors_pb.ts";
 import { AlarmService } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { MAX_NAMES_LENGTH } from "../../../src/keys/watch/recent-commits.ts";
 import { MAX_KEY_BYTES } from "../../../src/limits.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
-import { unknownMethodError } from "../../../src/rpc/errors.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import { NamedAlarmFinder } from "../../../src/states/alarms/named-alarm-finder.ts";
-import {
-  ALARM_ROWS,
-  NAMED_ALARM_ROWS,
-  type StoredAlarm,
-} from "../../../src/states/stored-alarm.ts";
-import { stepRunnerOf } from "../../kit/step-runner.ts";
-import { PlainProcess } from "../states/plain-process.ts";
+import { ALARM_ROWS, type StoredAlarm } from "../../../src/states/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
-import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
-import { KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
+import { HOUR_MS, NamesStory, ROW } from "./names-story.ts";
+import { KEY, untilAborted } from "./step-story.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
-
-const HOUR_MS = 3_600_000;
-const ROW = NAMED_ALARM_ROWS + KEY;
-
-type Step = KeyStep<null>;
-type Policies = Record<string, Omit<NamedAlarm<object>, "run">>;
-
-/** A service whose messages are words such as `charge:1000`, `cancel:charge`, `plain:0` and `delete`. */
-class Service {
-  /** The alarms' names and "message", in the order of their steps. */
-  readonly steps: string[] = [];
-  readonly failing = new Set<string>();
-  onAlarm: (name: string, step: Step) => unknown = () => {};
-
-  runnerWith(policies: Policies): KeyStateRunner {
-    const handlerOf = (name: string) => async (_: object, step: Step) => {
-      this.steps.push(name);
-      await this.onAlarm(name, step);
-      if (this.failing.has(name)) throw new Error(`${name} is broken`);
-    };
-    const alarms = Object.entries(policies).map(([name, policy]) => [
-      name,
-      { ...policy, run: handlerOf(name) },
-    ]);
-    const onMessage = (_: object, data: Uint8Array, step: Step) => {
-      this.steps.push("message");
-      for (const [word = "", value] of textOf(data)
-        .split(" ")
-        .map((each) => each.split(":"))) {
-        if (word === "time") return String(step.alarmTimeOf(`${value}`)?.getTime());
-        if (word === "delete") step.delete();
-        else if (word === "cancel") step.cancelAlarm(value);
-        else if (value !== undefined)
-          step.setAlarm(Number(value), word === "plain" ? undefined : word);
-      }
-      return "";
-    };
-    const keyState = {
-      initial: {},
-      onMessage,
-      onAlarm: handlerOf("plain"),
-      alarms: Object.fromEntries(alarms),
-    };
-    return stepRunnerOf({ keyStates: { [PREFIX]: keyState } });
-  }
-
-  count(name: string): number {
-    return this.steps.filter((step) => step === name).length;
-  }
-}
-
-class NamesStory extends StepStory {
-  readonly service: Service;
-
-  constructor(
-    policies: Policies = { charge: {}, renew: {} },
-    options: Partial<ClusterOptions> = {},
-  ) {
-    const service = new Service();
-    super(options, { stepRunner: service.runnerWith(policies) });
-    this.service = service;
-  }
-
-  get named(): Record<string, StoredAlarm> | null {
-    const [entry] = this.value(this.client.core.log.get(ROW));
-    return entry === undefined ? null : JSON.parse(entry.value);
-  }
-
-  get alarms(): Alarms {
-    return this.client.core.alarms as Alarms;
-  }
-
-  get counts() {
-    return this.value(this.alarms.count({})).prefixes[0];
-  }
-
-  list(query: { retrying?: boolean; limit?: number; after?: string } = {}) {
-    return this.value(
-      this.alarms.admin.list({ prefix: "", after: "", phases: [], limit: 0, ...query }, {}),
-    );
-  }
-
-  retry(): number {
-    return this.value(this.alarms.admin.retry({ prefix: PREFIX, after: "" }, {})).retried;
-  }
-
-  untilCount(name: string, count: number, withinMs: number): number {
-    return this.until(`${count} of ${name}`, withinMs, () => this.service.count(name) >= count);
-  }
-
-  /** Makes a node respond to this method as a release that lacks it. */
-  dropMethod({ address, machine, core }: SimulatedNode, method: DescMethod): void {
-    const handle = () => Promise.reject(unknownMethodError(`/${method.name}`));
-    const routes = core.routes.map((route) =>
-      route.method === method ? { ...route, handle } : route,
-    );
-    this.cluster.network.listen(address, machine, routes, core.streamRoutes);
-  }
-
-  /** Starts an attached process with these names. */
-  attach(policies: Policies): PlainProcess {
-    const process = new PlainProcess(this.cluster, this.client, {
-      steps: this.service.runnerWith(policies),
-    });
-    this.value(process.member.start());
-    return process;
-  }
-}
 
 const ONE_NODE = { nodes: 1, leaseMs: 30_000 };
 const ATTACHED = { nodes: 1, attach: () => true };
@@ -263,15 +144,15 @@ test("a retry of the alarm without a name waits for the step of a name that runs
   expect([story.service.count("renew"), story.service.count("plain")]).toEqual([1, 5]);
 });
 
-test("a retry skips a key while another name runs for long, and does not discard that step", () => {
+test("a retry waits while another name of the key runs, and does not discard that step", () => {
   const story = new NamesStory({ charge: { attempts: 1 }, renew: {} });
   story.service.failing.add("charge");
   story.service.onAlarm = (name) => name === "renew" && story.sleep(3_000);
   story.send("charge:0 renew:200");
   story.untilCount("renew", 1, 1_000);
-  expect(story.retry()).toBe(0);
-  story.pass(3_000);
-  expect([story.service.count("renew"), story.retry()]).toEqual([1, 1]);
+  expect(story.retry()).toBe(1);
+  story.pass(10_000);
+  expect([story.service.count("renew"), story.service.count("charge")]).toEqual([1, 2]);
 });
 
 test("a retry ends the pause after an attempt whose owner has crashed", () => {
@@ -338,7 +219,7 @@ test("a retry skips a begun attempt if its owner cannot say whether it runs", ()
   story.put("{}");
   const charge = { at: story.wallMs + HOUR_MS, attempts: 8, unended: 1, error: "declined" };
   story.put(JSON.stringify({ charge }), ROW);
-  story.dropMethod(story.owner, AlarmService.method.findAttempts);
+  story.dropMethod(story.owner, AlarmService.method.findAttempts, ...OwnedActorService.methods);
   expect([story.retry(), story.named]).toEqual([0, { charge }]);
 });
 

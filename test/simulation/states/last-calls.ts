@@ -1,5 +1,5 @@
 import type { Core } from "../../../src/node/core.ts";
-import type { ListedAlarm } from "../../../src/states/alarms/alarm-admin.ts";
+import type { ListedAlarm } from "../../../src/states/alarms/listed-alarm.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import type { KeyEnd } from "../../kit/histories/step-history.ts";
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";

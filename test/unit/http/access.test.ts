@@ -1,17 +1,17 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import type { Client } from "@connectrpc/connect";
-import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { accessRefusal } from "../../../src/http/access/access.ts";
 import { tokensOf } from "../../../src/http/access/tokens.ts";
+import {
+  CLIENT_METHODS,
+  type ClientMethodName as Method,
+} from "../../../src/rpc/client-services.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { pathOf } from "../../../src/rpc/server.ts";
 import { appKit } from "./app-kit.ts";
-import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
+import { type ApiClient, ClientListeners, PROTOCOLS } from "./client-listeners.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
 
-type Method = keyof typeof HedgerowService.method;
-
-const METHODS = Object.keys(HedgerowService.method) as Method[];
+const METHODS = Object.keys(CLIENT_METHODS) as Method[];
 /** Methods for which a read-only token is enough. All others need write access. */
 const READING: ReadonlySet<Method> = new Set([
   "status",
@@ -38,6 +38,7 @@ const READING: ReadonlySet<Method> = new Set([
   "spillFetch",
   "batchReads",
   "lookUpSharder",
+  "getActor",
 ]);
 const READING_PATHS = [
   "/get",
@@ -87,13 +88,13 @@ describe("accessRefusal", () => {
     `Bearer ${RW.slice(0, -1)}`,
     `Bearer ${RW.toUpperCase()}`,
   ])("the header %p has no valid token", (authorization) => {
-    for (const path of ["/put", "/get", "/metrics", "/none", pathOf(HedgerowService.method.status)])
+    for (const path of ["/put", "/get", "/metrics", "/none", pathOf(CLIENT_METHODS.status)])
       expect(judged(path, authorization)).toBe("unauthenticated");
   });
 
   test.each([
     ...[...READING_PATHS, ...WRITING_PATHS].map((path) => [path, READING_PATHS.includes(path)]),
-    ...METHODS.map((name) => [pathOf(HedgerowService.method[name]), READING.has(name)]),
+    ...METHODS.map((name) => [pathOf(CLIENT_METHODS[name]), READING.has(name)]),
   ] as [string, boolean][])("%s accepts a read-only token: %p", (path, isReading) => {
     expect(judged(path, `Bearer ${RW}`)).toBe("let in");
     expect(judged(path, `bearer ${RO}`)).toBe(isReading ? "let in" : "forbidden");
@@ -138,12 +139,8 @@ describe("the client listeners", () => {
 });
 
 /** Calls a method with an empty request. Returns the code of a refusal, or else "served". */
-async function outcome(
-  client: Client<typeof HedgerowService>,
-  name: Method,
-  token: string | null,
-): Promise<string> {
-  const { methodKind } = HedgerowService.method[name];
+async function outcome(client: ApiClient, name: Method, token: string | null): Promise<string> {
+  const { methodKind } = CLIENT_METHODS[name];
   const streams = methodKind === "client_streaming" || methodKind === "bidi_streaming";
   const headers = token === null ? {} : { authorization: `Bearer ${token}` };
   const call = client[name] as (request: object, options: object) => object;

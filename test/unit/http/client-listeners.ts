@@ -4,7 +4,7 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { ActorService, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HttpAppOptions } from "../../../src/http/app.ts";
 import { GrpcListener } from "../../../src/http/grpc/listener.ts";
 import { createGrpcService } from "../../../src/http/grpc/service.ts";
@@ -27,6 +27,7 @@ const TRANSPORTS = {
   gRPC: ({ grpc }) => createGrpcTransport({ baseUrl: `http://${grpc.address}` }),
 } satisfies Record<string, (listeners: ClientListeners) => Transport>;
 
+export type ApiClient = Client<typeof HedgerowService> & Client<typeof ActorService>;
 type Protocol = keyof typeof TRANSPORTS;
 export const PROTOCOLS = Object.keys(TRANSPORTS) as Protocol[];
 
@@ -47,8 +48,12 @@ export class ClientListeners implements AsyncDisposable {
     return new ClientListeners(serveApp(appFor(node, shared)), grpc);
   }
 
-  client(protocol: Protocol): Client<typeof HedgerowService> {
-    return createClient(HedgerowService, TRANSPORTS[protocol](this));
+  client(protocol: Protocol): ApiClient {
+    const transport = TRANSPORTS[protocol](this);
+    return {
+      ...createClient(HedgerowService, transport),
+      ...createClient(ActorService, transport),
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

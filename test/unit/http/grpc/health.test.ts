@@ -27,7 +27,12 @@ test.each(["", SERVICE, "grpc.health.v1.Health"])(
 test("List names all services with their states", async () => {
   await using kit = await GrpcKit.serving();
   const { statuses } = await kit.client(Health).list({});
-  expect(Object.keys(statuses).sort()).toEqual(["", "grpc.health.v1.Health", SERVICE]);
+  expect(Object.keys(statuses).sort()).toEqual([
+    "",
+    "grpc.health.v1.Health",
+    "hedgerow.v1.ActorService",
+    SERVICE,
+  ]);
   expect(statuses[SERVICE]?.status).toBe(Status.SERVING);
 });
 

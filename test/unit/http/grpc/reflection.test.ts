@@ -41,6 +41,7 @@ test.each(Object.entries(VERSIONS))("%s lists the services", async (_, service) 
   if (answer?.case !== "listServicesResponse") throw new Error(`no list: ${answer?.case}`);
   expect(answer.value.service.map(({ name }) => name)).toEqual([
     "hedgerow.v1.HedgerowService",
+    "hedgerow.v1.ActorService",
     "grpc.health.v1.Health",
     "grpc.reflection.v1.ServerReflection",
     "grpc.reflection.v1alpha.ServerReflection",

@@ -1,8 +1,8 @@
 // What a token with a scope may do with each method and request field. It is written apart from the node's own table.
 import type { JsonObject } from "@bufbuild/protobuf";
-import type { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientMethodName } from "../../../../src/rpc/client-services.ts";
 
-export type MethodName = keyof typeof HedgerowService.method;
+export type MethodName = ClientMethodName;
 export type Need = "read" | "write" | "read prefix" | "write prefix";
 
 export interface OpenMethod {
@@ -78,6 +78,13 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "data callers id idTtl",
     request: (key) => ({ key, id: "call" }),
   },
+  getActor: { names: { key: "read" }, others: "", request: (key) => ({ key }) },
+  changeAlarm: {
+    names: { key: "write" },
+    others: "name retry set cancel",
+    request: (key) => ({ key, cancel: true }),
+  },
+  eraseActor: { names: { key: "write" }, others: "", request: (key) => ({ key }) },
   publish: {
     names: { "messages.topic": "write" },
     others: "messages.data publisher sequence",

@@ -11,24 +11,16 @@ import {
   type JsonValue,
   toJson,
 } from "@bufbuild/protobuf";
-import { type CallOptions, type Client, ConnectError } from "@connectrpc/connect";
-import {
-  type HedgerowService,
-  StatusResponseSchema,
-} from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { type CallOptions, ConnectError } from "@connectrpc/connect";
+import { StatusResponseSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { permissionFor } from "../../../../src/http/access/access.ts";
 import { SCOPED_METHODS } from "../../../../src/http/access/scoped-methods.ts";
 import { BATCH_METHODS, isBatchMethod } from "../../../../src/http/batch/batch-methods.ts";
+import { CLIENT_METHODS as methods } from "../../../../src/rpc/client-services.ts";
 import { fromConnectError } from "../../../../src/rpc/errors.ts";
 import { pathOf } from "../../../../src/rpc/server.ts";
-import {
-  type BatchMethod,
-  callOf,
-  codeOf,
-  methods,
-  outcomesOf,
-} from "../../../kit/http/batches.ts";
-import { PROTOCOLS } from "../client-listeners.ts";
+import { type BatchMethod, callOf, codeOf, outcomesOf } from "../../../kit/http/batches.ts";
+import { type ApiClient, PROTOCOLS } from "../client-listeners.ts";
 import type { Item } from "../feed/feed-kit.ts";
 import {
   CLOSED_METHODS,
@@ -48,7 +40,6 @@ import {
 
 setDefaultTimeout(120_000);
 
-type ApiClient = Client<typeof HedgerowService>;
 /** Makes a call. Returns its outcome as `outcomeOf` does, or null if this way does not carry the method. */
 type Way = (method: MethodName, request: JsonObject, holder: Holder) => Promise<string | null>;
 

@@ -7218,7 +7218,7 @@ class ActorService(Protocol):
         node stores the change.
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
@@ -7348,7 +7348,7 @@ class ActorServiceClient(ConnectClient):
         node stores the change.
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
@@ -7420,7 +7420,7 @@ class ActorServiceSync(Protocol):
         node stores the change.
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
@@ -7548,7 +7548,7 @@ class ActorServiceClientSync(ConnectClientSync):
         node stores the change.
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-        - `no_handler`: the owner's service declares no alarm with the name to set.
+        - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.

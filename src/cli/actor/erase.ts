@@ -1,0 +1,20 @@
+import { withClient } from "../client.ts";
+import { command } from "../command.ts";
+import { CLIENT_FLAGS } from "../flags.ts";
+import { printJson } from "../output.ts";
+import { ACTOR_OPERAND } from "./operands.ts";
+
+export default command({
+  operands: ACTOR_OPERAND,
+  flags: CLIENT_FLAGS,
+  async run(context, config, [key = ""]) {
+    const { hadState, alarms, ids } = await withClient(context, config, (client) =>
+      client.eraseActor({ key }),
+    );
+    if (config.json) return printJson(context.stdout, { key, hadState, alarms, ids });
+    const state = hadState ? "its state" : "no state";
+    const parts = `${state}, ${alarms} ${alarms === 1 ? "alarm" : "alarms"} and ${ids} ${ids === 1 ? "id" : "ids"}`;
+    context.stdout.write(`erased ${JSON.stringify(key)}: ${parts}\n`);
+    if (!hadState) context.stderr.write("the key had no state: check it if you expected one\n");
+  },
+});

@@ -1,0 +1,7 @@
+/** The operands of the commands that name one actor, and of those that name one of its alarms. */
+export const ACTOR_OPERAND = { KEY: "the actor's whole key, such as subs/1" } as const;
+
+export const ALARM_OPERANDS = {
+  ...ACTOR_OPERAND,
+  "[NAME]": "name of the alarm; none: the alarm without a name",
+} as const;

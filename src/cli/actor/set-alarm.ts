@@ -1,0 +1,55 @@
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { usageError } from "../../errors.ts";
+import { MAX_ALARM_DELAY_MS } from "../../portable/step-calls.ts";
+import { parseDuration } from "../../runtime/duration.ts";
+import { command } from "../command.ts";
+import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
+import { changeAlarm } from "./change-alarm.ts";
+import { ALARM_OPERANDS } from "./operands.ts";
+
+/** RFC 3339, with optional seconds. A time without a zone would depend on the operator's machine. */
+const TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
+
+const time = values.readable(
+  "TIME",
+  "give a date, a time and its zone, as in 2030-01-31T09:00:00Z",
+  parseTime,
+);
+const delay = values.readable(
+  "DURATION",
+  "give a number with its unit, as in 0s, 90m or 30d, and at most 50 years",
+  (text) => {
+    const ms = parseDuration(text) ?? Infinity;
+    return ms <= MAX_ALARM_DELAY_MS ? ms : undefined;
+  },
+);
+
+export default command({
+  operands: ALARM_OPERANDS,
+  flags: {
+    ...typedFlags("Alarm", {
+      at: { ...values.orNothing(time), help: "fire at this time, such as 2030-01-31T09:00:00Z" },
+      in: {
+        ...values.orNothing(values.erasing(delay)),
+        help: "fire after this delay, such as 30d; 0s: now",
+      },
+    }),
+    ...CLIENT_FLAGS,
+  },
+  run(context, config, operands) {
+    if ((config.at === null) === (config.in === null))
+      throw usageError("the alarm needs one time: give either --at or --in");
+    const at = config.at ?? context.runtime.clock.wallMicros() / 1e3 + (config.in ?? 0);
+    const value = timestampFromMs(Math.ceil(at));
+    return changeAlarm(context, config, operands, { case: "set", value });
+  },
+});
+
+/** Milliseconds since the epoch; undefined for other text. */
+function parseTime(text: string): number | undefined {
+  const [, day] = TIME.exec(text) ?? [];
+  const ms = Date.parse(text);
+  if (day === undefined || Number.isNaN(ms)) return undefined;
+  // The runtime reads February 30 as a day in March.
+  return new Date(day).toISOString().startsWith(day) ? ms : undefined;
+}

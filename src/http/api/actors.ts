@@ -1,0 +1,39 @@
+import { ActorService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientParts } from "../../node/core.ts";
+import type { LogFields } from "../../observe/logger.ts";
+import { MAX_NAME_BYTES } from "../../limits.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import { alarmToWire } from "../../states/alarms/listed-alarm.ts";
+import { entryToWire } from "./log-reads.ts";
+
+const { getActor, changeAlarm, eraseActor } = ActorService.method;
+
+/** Handlers that show, repair and erase one actor. `callerOf` gives a client's address and scope, for the log. */
+export function actorRoutes(
+  parts: Pick<ClientParts, "actors" | "alarms" | "logger">,
+  callerOf: (call: ServedCall) => LogFields,
+): PeerRoute[] {
+  return [
+    serve(getActor, async ({ key }, call) => {
+      const { state, alarmRows, owner } = await parts.actors.get(key, call);
+      const alarms = (await parts.alarms?.admin.describe(alarmRows)) ?? [];
+      return {
+        state: state === null ? undefined : entryToWire(state),
+        alarms: alarms.map(alarmToWire),
+        owner: owner ?? "",
+      };
+    }),
+    serve(changeAlarm, (request, call) => {
+      const { key, name, change } = request;
+      const alarm = { key: key.slice(0, MAX_NAME_BYTES), name: name.slice(0, MAX_NAME_BYTES) };
+      const fields = { ...alarm, change: change.case, ...callerOf(call) };
+      parts.logger.warn("a client asks to change an alarm", fields);
+      return parts.actors.changeAlarm(request, call);
+    }),
+    serve(eraseActor, ({ key }, call) => {
+      // The key may name the customer, and logs outlast the erasure.
+      parts.logger.warn("a client asks to erase an actor", callerOf(call));
+      return parts.actors.erase(key, call);
+    }),
+  ];
+}

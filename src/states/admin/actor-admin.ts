@@ -1,0 +1,235 @@
+import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
+import type { LogEntry } from "../../api/keys.ts";
+import type { ErasedActor } from "../../api/actors.ts";
+import { HedgerowError, isOutcomeUnknown, usageError } from "../../errors.ts";
+import { OwnedActorService } from "../../gen/hedgerow/v1/actors_pb.ts";
+import type { ChangeAlarmRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Log } from "../../keys/log.ts";
+import { callNode, type LeaderAccess } from "../../leader/call-leader.ts";
+import { replyMarginMs } from "../../messaging/handler-runner.ts";
+import { callOwner } from "../../owners/call-owner.ts";
+import type { Owners } from "../../owners/owners.ts";
+import { checkAlarmName } from "../../portable/alarm-policies.ts";
+import { isUnknownMethod } from "../../rpc/errors.ts";
+import { type PeerRoute, serve } from "../../rpc/port.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { type AlarmRow, alarmRowOf } from "../alarms/alarm-rows.ts";
+import { PLAIN_ALARM } from "../key-alarms.ts";
+import { keyMovedError } from "../step-errors.ts";
+import { requireStatePrefix } from "./actor-key.ts";
+import { ActorRows, type ActorRowsOptions } from "./actor-rows.ts";
+import {
+  type AlarmChangeResult,
+  checkAlarmChange,
+  editOneAlarm,
+  retryAllAlarms,
+  wallMsOf,
+} from "./alarm-edits.ts";
+import type { ActorCall, OwnedActors } from "./owned-actors.ts";
+import { OwnerlessWriter } from "./ownerless-writer.ts";
+
+const { changeOwnedAlarm, retryOwnedAlarms, eraseOwnedActor } = OwnedActorService.method;
+
+/** Default timeout of a call, in milliseconds: as long as an alarm's attempt may take by default. */
+const TIMEOUT_MS = 30_000;
+
+interface ActorAdminOptions extends LeaderAccess, ActorRowsOptions {
+  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+  /** Throws `not_supported` if this node knows no owners of keys. */
+  readonly owners: () => Pick<Owners, "shardHolder" | "keyShards" | "ownerOf">;
+  /** null if this node knows no owners of keys. */
+  readonly owned: OwnedActors | null;
+}
+
+export interface StoredActor {
+  /** null: the key has no state. */
+  readonly state: LogEntry | null;
+  readonly alarmRows: readonly AlarmRow[];
+  /** The owner's address; null if none is known. */
+  readonly owner: string | null;
+}
+
+/**
+ * An operator's calls on one actor, at any node. They go to the key's owner, where `OwnedActors` runs them. While the key
+ * has no owner, this node writes by itself.
+ *
+ * All throw `invalid_argument` for a key without a state prefix. Those that write throw `not_supported` if the owner has
+ * an older release, or if this node knows no owners, and the errors of `OwnedActors`.
+ */
+export class ActorAdmin {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[];
+
+  constructor(private readonly options: ActorAdminOptions) {
+    this.routes = [
+      serve(changeOwnedAlarm, async ({ request }, call) => {
+        if (request === undefined) throw usageError("changeAlarm: no request: give one");
+        checkAlarmChange(request, this.#now());
+        const response = await this.#withActor("changeAlarm", request.key, call, (actor) =>
+          this.#owned(actor).changeAlarm(actor, request),
+        );
+        return { response };
+      }),
+      serve(retryOwnedAlarms, ({ key }, call) =>
+        this.#withActor("retryAlarms", key, call, async (actor) => ({
+          retried: await this.#owned(actor).retryAlarms(actor),
+        })),
+      ),
+      serve(eraseOwnedActor, ({ key }, call) =>
+        this.#withActor("eraseActor", key, call, async (actor) => ({
+          response: await this.#owned(actor).erase(actor),
+        })),
+      ),
+    ];
+  }
+
+  get(key: string, call: CallOptions): Promise<StoredActor> {
+    return this.#withActor("getActor", key, call, async ({ rows }) => {
+      const entries = (await rows.readEntries()).map((entry) => (entry?.deleted ? null : entry));
+      const [state = null, ...alarms] = entries;
+      const owner = this.options.owned && this.options.owners().ownerOf(key);
+      const alarmRows = alarms.flatMap((entry) => (entry ? [alarmRowOf(entry)] : []));
+      return { state, alarmRows, owner: owner?.address ?? null };
+    });
+  }
+
+  /** Never repeats a change whose outcome is unknown: the alarm may have fired since. */
+  changeAlarm(request: ChangeAlarmRequest, call: CallOptions): Promise<AlarmChangeResult> {
+    const { key, name, change } = request;
+    return this.#withActor("changeAlarm", key, call, async (actor) => {
+      checkAlarmChange(request, this.#now());
+      if (change.case === "set" && name !== PLAIN_ALARM) checkAlarmName("changeAlarm", name);
+      try {
+        const { response = {} } = await this.#askOwner(
+          actor,
+          changeOwnedAlarm,
+          { request },
+          async (writer) => ({
+            response: await actor.rows.edit(writer, (rows) =>
+              editOneAlarm(request, rows, false, this.#now()),
+            ),
+          }),
+        );
+        return response;
+      } catch (error) {
+        throw mayHaveWritten(error) ? maybeChangedError(key, error) : error;
+      }
+    });
+  }
+
+  /** Retries all of the key's alarms that have failed at least once. Returns their number. */
+  retryAlarms(key: string, call: CallOptions): Promise<number> {
+    return this.#withActor("retryAlarms", key, call, async (actor) => {
+      const { retried = 0 } = await this.#askOwner(
+        actor,
+        retryOwnedAlarms,
+        { key },
+        async (writer) => ({
+          retried: await actor.rows.edit(writer, (rows) => retryAllAlarms(rows, this.#now())),
+        }),
+      );
+      return retried;
+    });
+  }
+
+  erase(key: string, call: CallOptions): Promise<ErasedActor> {
+    return this.#withActor("eraseActor", key, call, async (actor) => {
+      try {
+        const { response } = await this.#askOwner(
+          actor,
+          eraseOwnedActor,
+          { key },
+          async (writer) => ({
+            response: await eraseUntilEmpty(actor, writer),
+          }),
+        );
+        const { hadState = false, alarms = 0, ids = 0 } = response ?? {};
+        return { hadState, alarms, ids };
+      } catch (error) {
+        throw mayHaveWritten(error) ? partlyErasedError(key, error) : error;
+      }
+    });
+  }
+
+  async #withActor<T>(
+    what: string,
+    key: string,
+    call: CallOptions,
+    use: (actor: ActorCall) => Promise<T>,
+  ): Promise<T> {
+    const { runtime, shutdown, log } = this.options;
+    using operation = new Operation(runtime.clock, what, call, TIMEOUT_MS, shutdown);
+    const prefix = await requireStatePrefix(log.statePrefixes, key, operation.limits());
+    return await use({ key, prefix, rows: new ActorRows(this.options, key, operation), operation });
+  }
+
+  /** Calls the key's owner, or else `withoutOwner`. Retries only after errors that say that nothing was done. */
+  #askOwner<I extends DescMessage, O extends DescMessage>(
+    { key, operation }: ActorCall,
+    method: DescMethodUnary<I, O>,
+    request: MessageInitShape<I>,
+    withoutOwner: (writer: OwnerlessWriter) => Promise<MessageInitShape<O>>,
+  ): Promise<MessageInitShape<O>> {
+    const { runtime, log } = this.options;
+    const { shardHolder, keyShards } = this.options.owners();
+    const mayRetry = (error: HedgerowError) =>
+      HedgerowError.is(error, "moved", "unavailable", "overloaded");
+    const ownerCall = { shardHolder, shard: keyShards.shardOf(key), runtime, operation, mayRetry };
+    return callOwner(ownerCall, async (owner) => {
+      if (owner === null) return await withoutOwner(new OwnerlessWriter(log, key, operation));
+      const marginMs = replyMarginMs(operation.remainingMs());
+      const call = { ...operation.limits(), what: operation.what, marginMs };
+      try {
+        // This node's own commit may outlast the call.
+        const response = operation.race(
+          callNode(this.options, owner.address, method, request, call),
+        );
+        return (await response) as MessageInitShape<O>;
+      } catch (error) {
+        throw isUnknownMethod(error) ? olderOwnerError(key, owner.address, error) : error;
+      }
+    });
+  }
+
+  #owned({ key }: ActorCall): OwnedActors {
+    if (this.options.owned === null) throw keyMovedError(key);
+    return this.options.owned;
+  }
+
+  #now(): number {
+    return wallMsOf(this.options.runtime.clock);
+  }
+}
+
+/** Without the key's turn, a step of an owner that this node does not know yet may commit during a pass. */
+async function eraseUntilEmpty({ rows }: ActorCall, writer: OwnerlessWriter): Promise<ErasedActor> {
+  const total = { hadState: false, alarms: 0, ids: 0 };
+  for (;;) {
+    const { foundRows, hadState, alarms, ids } = await rows.erase(writer);
+    if (!foundRows) return total;
+    total.hadState ||= hadState;
+    total.alarms += alarms;
+    total.ids += ids;
+  }
+}
+
+function mayHaveWritten(error: unknown): error is HedgerowError {
+  return HedgerowError.is(error) && (isOutcomeUnknown(error) || error.code === "stopped");
+}
+
+function maybeChangedError(key: string, cause: HedgerowError): HedgerowError {
+  const problem = `the alarm of ${JSON.stringify(key)} may have been changed (${cause.message})`;
+  const fix = "check with `hedgerow actor show` before you repeat the change";
+  return new HedgerowError("outcome_unknown", `${problem}: ${fix}`, { cause });
+}
+
+function partlyErasedError(key: string, cause: HedgerowError): HedgerowError {
+  const problem = `${JSON.stringify(key)} may be only partly erased (${cause.message})`;
+  return new HedgerowError("outcome_unknown", `${problem}: erase it again`, { cause });
+}
+
+function olderOwnerError(key: string, owner: string, cause: unknown): HedgerowError {
+  const problem = `${owner} owns ${JSON.stringify(key)}, is older than 0.9.0, and has changed nothing`;
+  return new HedgerowError("not_supported", `${problem}: update that node`, { cause });
+}

@@ -1,0 +1,122 @@
+import type { LogEntry } from "../../api/keys.ts";
+import type { ErasedActor } from "../../api/actors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
+import type { Log } from "../../keys/log.ts";
+import { isTombstone, markOf } from "../../keys/marks.ts";
+import { isPurge } from "../../keys/read/hidden-versions.ts";
+import { PAGE_SIZE } from "../../keys/read/page.ts";
+import { ALARM_ROOTS, CALL_ROWS, keyOfCompanionRow } from "../../keys/read/prefix-rules.ts";
+import { MAX_WRITE_KEYS } from "../../keys/write.ts";
+import type { Operation } from "../../runtime/operation.ts";
+import type { LogStore } from "../../store/ports.ts";
+import { alarmsOf } from "../key-alarms.ts";
+import { type KeyChange, type KeyRows, keyRowsOf } from "../stored-keys.ts";
+import type { Edit } from "./alarm-edits.ts";
+
+/** Maximum tries of an edit whose rows another writer replaces. */
+const MAX_EDITS = 3;
+
+/** The writes to one actor's rows: the owner's with its fence, or those of any node while the key has no owner. */
+export interface ActorWriter {
+  /** Returns false, and writes nothing, unless the rows still have these versions. */
+  commit(rows: KeyRows, change: KeyChange): Promise<boolean>;
+  /** Purges these rows in one commit. */
+  purge(rows: readonly string[]): Promise<unknown>;
+}
+
+/** The result of one pass over an actor's rows. */
+export interface Erasure extends ErasedActor {
+  /** Whether the pass has found a row to purge, even one that was only deleted. */
+  readonly foundRows: boolean;
+}
+
+export interface ActorRowsOptions {
+  readonly store: Pick<LogStore, "lookUp" | "newest">;
+  readonly log: Pick<Log, "reader">;
+}
+
+/** Reads, edits and erases the rows of one actor for one call of an operator. */
+export class ActorRows {
+  /** The state's row, and then both rows of alarms, whatever the service declares. */
+  readonly #rowKeys: readonly string[];
+
+  constructor(
+    private readonly options: ActorRowsOptions,
+    readonly key: string,
+    private readonly operation: Operation,
+  ) {
+    this.#rowKeys = [key, ...ALARM_ROOTS.map((root) => root + key)];
+  }
+
+  /** The newest versions of the state, the alarm and the named alarms, also if they are tombstones. */
+  readEntries(): Promise<(LogEntry | undefined)[]> {
+    const { reader } = this.options.log;
+    const read = async (row: string) =>
+      (await reader.get(row, { limit: 1, ...this.operation.limits() }))[0];
+    return Promise.all(this.#rowKeys.map(read));
+  }
+
+  /** Stores the edit that `decide` gives for the newest rows. Throws `conflict` if other writers keep replacing them. */
+  async edit<Result>(
+    writer: ActorWriter,
+    decide: (rows: KeyRows) => Edit<Result>,
+  ): Promise<Result> {
+    for (let tries = 0; tries < MAX_EDITS; tries++) {
+      const rows = keyRowsOf(await this.readEntries());
+      const { change, result } = decide(rows);
+      if (change === null) return result;
+      this.operation.check();
+      if (await writer.commit(rows, change)) return result;
+    }
+    const problem = `${JSON.stringify(this.key)} keeps being written, and its alarms are unchanged`;
+    throw new HedgerowError("conflict", `${problem}: stop the program that puts this key`);
+  }
+
+  /** Purges the state and its alarms in one commit, and then the ids. An error after that commit is `outcome_unknown`. */
+  async erase(writer: ActorWriter): Promise<Erasure> {
+    const lookup = { keys: this.#rowKeys, ids: [], locks: [] };
+    const [entries, { newest }] = await Promise.all([
+      this.readEntries(),
+      this.options.store.lookUp(lookup, this.operation.limits()),
+    ]);
+    const rows = keyRowsOf(entries);
+    const erased = { hadState: rows.state.value !== null, alarms: alarmsOf(rows).length };
+    // A needless tombstone would store the actor's name for another hour.
+    let foundRows = newest.some((head) => head !== null && !isPurge(head));
+    if (foundRows) await writer.purge(this.#rowKeys);
+
+    let ids = 0;
+    try {
+      for await (const batch of this.#idBatches()) {
+        this.operation.check();
+        await writer.purge(batch.map(({ key }) => key));
+        foundRows = true;
+        ids += batch.filter(({ leader }) => !isTombstone(markOf(leader))).length;
+      }
+    } catch (error) {
+      if (!foundRows) throw error;
+      throw new HedgerowError("outcome_unknown", messageOf(error), { cause: error });
+    }
+    return { ...erased, ids, foundRows };
+  }
+
+  /** The rows of the key's ids that are not purged. Those of `subs/1/x` have the same prefix as those of `subs/1`. */
+  async *#idBatches(): AsyncGenerator<readonly { key: string; leader: string }[]> {
+    const prefix = `${CALL_ROWS}${this.key}/`;
+    let start: string | null = null;
+    do {
+      const page = await this.options.store.newest(
+        prefix,
+        null,
+        start,
+        PAGE_SIZE,
+        this.operation.limits(),
+      );
+      const own = page.entries.filter(
+        (entry) => keyOfCompanionRow(entry.key) === this.key && !isPurge(entry),
+      );
+      for (let i = 0; i < own.length; i += MAX_WRITE_KEYS) yield own.slice(i, i + MAX_WRITE_KEYS);
+      start = page.next;
+    } while (start !== null);
+  }
+}

@@ -1,0 +1,121 @@
+import type { ErasedActor } from "../../api/actors.ts";
+import type { StepRunner } from "../../api/step-runner.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { ChangeAlarmRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { OwnTurn } from "../../owners/key-messages.ts";
+import type { Owners } from "../../owners/owners.ts";
+import type { Operation } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { AlarmAttempts } from "../alarm-attempts.ts";
+import { describeAlarm, PLAIN_ALARM } from "../key-alarms.ts";
+import type { StoredKeys } from "../stored-keys.ts";
+import type { ActorRows, ActorWriter } from "./actor-rows.ts";
+import {
+  type AlarmChangeResult,
+  describeChoice,
+  editOneAlarm,
+  retryAllAlarms,
+  wallMsOf,
+} from "./alarm-edits.ts";
+
+interface OwnedActorsOptions {
+  readonly clock: Clock;
+  readonly owners: Pick<Owners, "messages">;
+  readonly keys: StoredKeys;
+  readonly attempts: Pick<AlarmAttempts, "onFired">;
+  readonly runner: StepRunner;
+}
+
+/** An operator's call on one actor. */
+export interface ActorCall {
+  readonly key: string;
+  /** The key's state prefix. */
+  readonly prefix: string;
+  readonly rows: ActorRows;
+  readonly operation: Operation;
+}
+
+/**
+ * Runs an operator's calls on the key's owner. Each has the key's turn, so it never writes beneath a running handler,
+ * whose step would be discarded and run again. All throw `moved`, and `unavailable` if the key stays busy.
+ */
+export class OwnedActors {
+  constructor(private readonly options: OwnedActorsOptions) {}
+
+  /** Also throws `no_handler` for an alarm to set that the service lacks, and the errors of `editOneAlarm`. */
+  async changeAlarm(call: ActorCall, request: ChangeAlarmRequest): Promise<AlarmChangeResult> {
+    let fired = false;
+    using _ = this.options.attempts.onFired((key, name) => {
+      fired ||= key === request.key && name === request.name;
+    });
+    return await this.#inTurn(call, (writer) => {
+      if (request.change.case === "set") this.#checkDeclared(call, request.name);
+      return call.rows.edit(writer, (rows) => editOneAlarm(request, rows, fired, this.#now()));
+    });
+  }
+
+  retryAlarms(call: ActorCall): Promise<number> {
+    return this.#inTurn(call, (writer) =>
+      call.rows.edit(writer, (rows) => retryAllAlarms(rows, this.#now())),
+    );
+  }
+
+  erase(call: ActorCall): Promise<ErasedActor> {
+    return this.#inTurn(call, (writer) => call.rows.erase(writer));
+  }
+
+  async #inTurn<T>(call: ActorCall, work: (writer: ActorWriter) => Promise<T>): Promise<T> {
+    const { clock, keys } = this.options;
+    const turn = await this.#takeTurn(call);
+    const { owned } = turn;
+    const read = { token: owned.token, checkedAt: clock.now() };
+    try {
+      turn.enterStage("commit");
+      return await work({
+        commit: async (rows, change) =>
+          (await keys.commit(owned, { ...rows, ...read }, change)) !== null,
+        purge: (rows) => keys.purge(owned, rows),
+      });
+    } finally {
+      // A step loads the named alarms only if its handler declares some.
+      keys.forget(call.key);
+      turn.release();
+    }
+  }
+
+  async #takeTurn({ key, operation }: ActorCall): Promise<OwnTurn> {
+    const { what, callerSignal } = operation;
+    try {
+      const { messages } = this.options.owners;
+      return await messages.takeTurn(key, what, operation.remainingMs(), callerSignal);
+    } catch (error) {
+      if (!HedgerowError.is(error, "timeout", "handler_failed", "unavailable")) throw error;
+      const cause = error.message.replace(/^sendToOwner: not started( in time)?, /, "");
+      const message = `${JSON.stringify(key)} is busy, and nothing was changed, since ${cause}`;
+      // The delay keeps the caller from another attempt, which would end in a timeout with an unknown outcome.
+      const retryDelayMs = Math.ceil(operation.timeoutMs);
+      throw new HedgerowError("unavailable", message, { cause: error, retryDelayMs });
+    }
+  }
+
+  #checkDeclared({ key, prefix }: ActorCall, name: string): void {
+    const { runner } = this.options;
+    if (runner.awaitsProcess) {
+      const problem = `the owner of ${JSON.stringify(key)} waits for its process`;
+      throw new HedgerowError("unavailable", `${problem}: try again`);
+    }
+    const declared = [
+      ...(runner.alarmTimeoutMs(prefix, key) === null ? [] : [PLAIN_ALARM]),
+      ...(runner.namedAlarms?.(prefix)?.keys() ?? []),
+    ];
+    if (declared.includes(name)) return;
+    const problem = `the service that owns ${JSON.stringify(key)} does not declare ${describeAlarm(name)}`;
+    const fix =
+      declared.length === 0 ? "roll out its handler first" : `give ${describeChoice(declared)}`;
+    throw new HedgerowError("no_handler", `${problem}: ${fix}`);
+  }
+
+  #now(): number {
+    return wallMsOf(this.options.clock);
+  }
+}

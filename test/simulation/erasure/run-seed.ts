@@ -19,6 +19,7 @@ const [NAME, VALUE] = ["SECRET-NAME", "SECRET-VALUE"];
 const [PLAIN, ACTORS] = ["people/", "subs/"];
 /** The last key is too long for the key of its due row. */
 const SUFFIXES = [`${NAME}/1`, `${NAME}/2`, `${NAME}/2/x`, NAME.padEnd(200, "x")];
+const IMPORTED_ACTOR = `${ACTORS}${NAME}/imported-1`;
 const SCHEDULE_KEYS = ["schedule/", "__schedule/state/", "__schedule/runs/", "__schedule/pause/"];
 const LOCK = `locks/${NAME}`;
 const LEASE_MS = 5_000;
@@ -40,27 +41,35 @@ export interface ErasureRun {
 /**
  * Stores markers through each feature under faults, purges their keys, and searches the database after each delay. Odd
  * seeds clean old versions, and in even seeds the ids outlast the run. Half of each retire the state prefix after the purge.
+ * If the actors are erased, not even their ids may stay.
  */
-export function runErasureSeed(seed: number, store?: ClusterOptions["store"]): ErasureRun {
+export function runErasureSeed(
+  seed: number,
+  store?: ClusterOptions["store"],
+  actors: "purged" | "erased" = "purged",
+): ErasureRun {
   const isOdd = seed % 2 === 1;
   const story = new ErasureStory(seed, isOdd, store);
   story.writeUnderFaults(isOdd ? 20_000 : 86_400_000);
   story.pass(LATE_COPIES_MS);
 
   story.injectFaults(MINUTE_MS + 20_000);
-  story.purgeKeys();
+  story.purgeKeys(actors);
   story.pass(MINUTE_MS + 20_000);
   story.heal();
   // The leader deletes only the rows of released locks, and the last holder may have crashed.
   story.retry(async ({ locks }) => (await locks.lock(LOCK).acquire()).release());
   if (seed % 4 >= 2) story.retry(({ log }) => log.statePrefixes.remove(ACTORS));
   story.pass(HIDDEN_MS);
-  const values = story.rowsWith(VALUE).map((key) => `a value stays in ${key}`);
+  const replies = actors === "erased" ? story.rowsWith(btoa(VALUE)) : [];
+  const values = [...story.rowsWith(VALUE), ...replies].map((key) => `a value stays in ${key}`);
 
   story.leaveOneNode();
   story.pass(TOMBSTONES_MS);
   const isLiveId = (key: string) =>
-    !isOdd && [CALL_ROWS, duePrefix("ttl") + CALL_ROWS].some((root) => key.startsWith(root));
+    !isOdd &&
+    actors === "purged" &&
+    [CALL_ROWS, duePrefix("ttl") + CALL_ROWS].some((root) => key.startsWith(root));
   const names = story.rowsWith(NAME).filter((key) => !isLiveId(key));
   const violations = [...values, ...names.map((key) => `a name stays in ${key}`), ...story.wrong];
   return { seed, violations, marked: story.marked };
@@ -120,7 +129,7 @@ function writesOf(core: Core, prng: Prng, idTtl: number): (() => Promise<unknown
 }
 
 function exportOfSecrets(): string {
-  const actor = `${ACTORS}${NAME}/imported-1`;
+  const actor = IMPORTED_ACTOR;
   const entries = [
     { key: `${PLAIN}${NAME}/imported`, value: VALUE },
     { key: actor, value: JSON.stringify({ address: VALUE, steps: 0 }) },
@@ -187,10 +196,13 @@ class ErasureStory extends Story {
   }
 
   /** Purges the keys that a user would name, but no row of an alarm or id. */
-  purgeKeys(): void {
+  purgeKeys(actors: "purged" | "erased"): void {
     const purge = ({ writer }: Log, prefix: string) => writer.removePrefix("purge", prefix);
-    for (const prefix of [PLAIN, ACTORS, ...SCHEDULE_KEYS])
+    for (const prefix of [PLAIN, ...(actors === "purged" ? [ACTORS] : []), ...SCHEDULE_KEYS])
       this.retry(({ log }) => purge(log, prefix));
+    if (actors === "purged") return;
+    for (const key of [...SUFFIXES.map((suffix) => ACTORS + suffix), IMPORTED_ACTOR])
+      this.retry((core) => core.actors.erase(key, { timeoutMs: 15_000 }));
   }
 
   retry(call: (core: Core) => Promise<unknown>): void {

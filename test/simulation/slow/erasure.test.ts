@@ -1,6 +1,8 @@
 // After a purge and its delays, the database has no copy of a name or value, except in the ids of calls.
+// An erasure of an actor leaves not even those.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import * as dropped from "../../../src/keys/commit/dropped-alarms.ts";
+import { LogWriter } from "../../../src/keys/log-writer.ts";
 import { expectFound } from "../control.ts";
 import { cleanRun, testSeeds } from "../seeds.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -41,4 +43,31 @@ test("control: if a purge only deletes the alarms of its state, the checker find
     droppedAlarms(...given).map((change) => ({ ...change, mark: "deleted" })),
   );
   expectFound([2], (seed) => runErasureSeed(seed).violations, /^a name stays in __alarms/);
+});
+
+testSeeds(
+  "an erasure of actors under faults leaves no value after two minutes, and no name after an hour",
+  "erasedActors",
+  { short: 0, long: 40 },
+  (seed) => runErasureSeed(seed, undefined, "erased").violations,
+);
+
+test("after an erasure of actors whose ids would outlast the run, no value and no name stays", () => {
+  const { marked } = cleanRun("erasedActors", runErasureSeed(2, undefined, "erased"));
+  expect([...marked]).toContainValues(["subs/", "__alarms/", "__timers/", "__calls/"]);
+});
+
+test("control: if an erasure only deletes the ids, the checker finds it", () => {
+  const { purgeAll } = LogWriter.prototype;
+  using _broken = spyOn(LogWriter.prototype, "purgeAll").mockImplementation(async function (
+    this: LogWriter,
+    keys,
+    options,
+  ) {
+    return keys[0]?.startsWith("__calls/")
+      ? await this.transact({ delete: keys }, options)
+      : await purgeAll.call(this, keys, options);
+  });
+  const violationsOf = (seed: number) => runErasureSeed(seed, undefined, "erased").violations;
+  expectFound([2], violationsOf, /^a value stays in __calls/);
 });

@@ -37,3 +37,28 @@ test.each([
   using _broken = breakRule();
   expectFound([seed], (each) => runLedgerSeed(each, SHORT_MS).violations, expected);
 });
+
+const runWithOperators = (seed: number, faultsMs?: number) =>
+  runLedgerSeed(seed, faultsMs, "calls and operators");
+
+testSeeds(
+  "operators' retries, sets and cancellations under faults double no alarm, and lose none",
+  "ledgerOperators",
+  { short: 0, long: 100 },
+  (seed) => runWithOperators(seed).violations,
+);
+
+test.each([1, 2])("run %d with operators breaks no promise, and meets running attempts", (seed) => {
+  const { operated } = cleanRun("ledgerOperators", runWithOperators(seed, 10_000));
+  expect(operated?.changed).toBeGreaterThan(20);
+  expect(operated?.retried).toBeGreaterThan(5);
+  expect(operated?.metAttempt).toBeGreaterThan(0);
+});
+
+test.each([
+  ["writes back stale alarms", broken.editStaleAlarms, /^49 doubled by an operator/],
+  ["misses the named alarms", broken.editWithoutNamedRow, /^49 lost by an operator/],
+])("control: if an operator's change %s, the checkers find it", (_, breakRule, expected) => {
+  using _broken = breakRule();
+  expectFound([1], (seed) => runWithOperators(seed, SHORT_MS).violations, expected);
+});

@@ -3,6 +3,7 @@ import { spyOn } from "bun:test";
 import { isRejected, Rejected } from "../../../src/errors.ts";
 import { Log } from "../../../src/keys/log.ts";
 import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { ActorRows } from "../../../src/states/admin/actor-rows.ts";
 import { AlarmCalls } from "../../../src/states/alarm-calls.ts";
 import { AlarmSlots } from "../../../src/states/alarm-slots.ts";
 import { AlarmFollower } from "../../../src/states/alarms/alarm-follower.ts";
@@ -11,7 +12,7 @@ import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
 import { DueAlarms } from "../../../src/states/due-alarms.ts";
 import { KeySteps } from "../../../src/states/key-steps.ts";
 import { StepGate } from "../../../src/states/step-gate.ts";
-import { type StoredKey, StoredKeys } from "../../../src/states/stored-keys.ts";
+import { type KeyRows, type StoredKey, StoredKeys } from "../../../src/states/stored-keys.ts";
 
 type CommitArguments = Parameters<StoredKeys["commit"]>;
 type Commit = (...given: CommitArguments) => Promise<StoredKey | null>;
@@ -208,4 +209,31 @@ export function recordCallsFirst(): Disposable {
     const first = call === undefined ? stored : await commit(owned, stored, { call });
     return first && (await commit(owned, first, change, checked));
   });
+}
+
+/** Lets an operator's change decide on the rows that `seen` gives for the real ones. */
+function changeSeenRows(seen: (key: string, rows: KeyRows) => KeyRows): Disposable {
+  const { edit } = ActorRows.prototype;
+  return spyOn(ActorRows.prototype, "edit").mockImplementation(function (
+    this: ActorRows,
+    writer,
+    decide,
+  ) {
+    return edit.call(this, writer, (rows) => decide(seen(this.key, rows)));
+  } as typeof edit);
+}
+
+/** An operator's change writes back the named alarms that the key had at the previous change. */
+export function editStaleAlarms(): Disposable {
+  const previous = new Map<string, KeyRows>();
+  return changeSeenRows((key, rows) => {
+    const { named } = previous.get(key) ?? rows;
+    previous.set(key, rows);
+    return { ...rows, named };
+  });
+}
+
+/** An operator's change reads only the row of the alarm without a name. */
+export function editWithoutNamedRow(): Disposable {
+  return changeSeenRows((_, rows) => ({ ...rows, named: undefined }));
 }

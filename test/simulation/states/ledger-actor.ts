@@ -7,6 +7,8 @@ import { PLANNED_FAILURE, PREFIX } from "./handlers.ts";
 export const NAMES = ["charge", "remind", "renew"] as const;
 /** Each attempt of this alarm throws. */
 export const DOOMED_NAME = "doomed";
+/** Only operators set and cancel these. The first is the alarm without a name. */
+export const OPERATED_NAMES = ["", "bill", "mail"] as const;
 
 /** A call, which sets or cancels one alarm. */
 export interface LedgerCall {
@@ -25,22 +27,33 @@ export interface Ledger {
   fired: number;
   /** The alarms that fired although they were canceled, had fired already, or had a later time. */
   misfired: string[];
+  /** How often each of OPERATED_NAMES has fired. */
+  operated: Record<string, number>;
 }
 
-export function ledgerRunner(): KeyStateRunner {
+/** `work` delays the handlers of OPERATED_NAMES, so operators meet running attempts. */
+export function ledgerRunner(work: () => Promise<void>): KeyStateRunner {
+  const fireOperated = (name: string) => async (ledger: Ledger, step: KeyStep<null>) => {
+    await work();
+    // A third of the attempts fail, and await a retry.
+    if (step.attempt < 3 && step.time.getTime() % 3 === 0) throw new Error(PLANNED_FAILURE);
+    ledger.operated[name] = (ledger.operated[name] ?? 0) + 1;
+  };
   const fire = (name: string) => (ledger: Ledger, step: KeyStep<null>) => {
     if (name === DOOMED_NAME) throw new Error(PLANNED_FAILURE);
     if (!(step.time.getTime() >= (ledger.pending[name] ?? Number.NaN))) ledger.misfired.push(name);
     delete ledger.pending[name];
     ledger.fired++;
   };
-  const alarms = [...NAMES, DOOMED_NAME].map((name) => [
-    name,
-    { longestPauseMs: 2_000, run: fire(name) },
-  ]);
+  const [plain, ...operated] = OPERATED_NAMES;
+  const alarms = [
+    ...[...NAMES, DOOMED_NAME].map((name) => [name, { longestPauseMs: 2_000, run: fire(name) }]),
+    ...operated.map((name) => [name, { longestPauseMs: 2_000, run: fireOperated(name) }]),
+  ];
   const keyState = {
-    initial: { calls: [], pending: {}, fired: 0, misfired: [] } satisfies Ledger,
+    initial: { calls: [], pending: {}, fired: 0, misfired: [], operated: {} } satisfies Ledger,
     alarms: Object.fromEntries(alarms),
+    onAlarm: fireOperated(plain),
     onMessage(ledger: Ledger, data: Uint8Array, step: KeyStep<null>) {
       const { id, name, delayMs } = jsonOf(data) as LedgerCall;
       if (delayMs === null) {

@@ -12,17 +12,22 @@ import { Tempo } from "../world/tempo.ts";
 import { injectOwnerFaults } from "./faults.ts";
 import { KEYS, PREFIX } from "./handlers.ts";
 import { DOOMED_NAME, type Ledger, type LedgerCall, ledgerRunner, NAMES } from "./ledger-actor.ts";
+import { LedgerOperators } from "./ledger-operator.ts";
 
 /** Mean milliseconds between two calls. */
 const PAUSE_MS = 80;
 /** The delay of the last alarms, and the time within which they must have fired. */
 const LAST_ALARM_MS = { delay: 500, fired: 2_000 } as const;
+/** Milliseconds that the handler of an operator's alarm takes, and the time for the last attempts of those alarms. */
+const OPERATED_MS = { handler: 200, last: 8_000 } as const;
 
 export interface LedgerRun {
   readonly seed: number;
   readonly violations: readonly string[];
   /** Calls with a reply, those of them that also had an unknown outcome, and alarms that have fired. */
   readonly counts: Readonly<Record<"replied" | "settled" | "fired", number>>;
+  /** null without operators. */
+  readonly operated: LedgerOperators["counts"] | null;
 }
 
 interface SentCall extends LedgerCall {
@@ -33,14 +38,20 @@ interface SentCall extends LedgerCall {
 
 /**
  * Sends calls with an id under faults, each several times. They set and cancel named alarms, beside one that always fails.
- * Nodes run the handlers in odd seeds, and attached processes in even seeds.
+ * Nodes run the handlers in odd seeds, and attached processes in even seeds. Operators retry, set and cancel alarms too.
  */
-export function runLedgerSeed(seed: number, faultsMs = 20_000): LedgerRun {
+export function runLedgerSeed(
+  seed: number,
+  faultsMs = 20_000,
+  callers: "calls" | "calls and operators" = "calls",
+): LedgerRun {
   const story = new LedgerStory(seed);
   const { cluster, services, calls } = story;
   const untilMs = story.now + faultsMs;
   void story.sendToEach(DOOMED_NAME, 1);
   story.sendUntil(untilMs);
+  const operators = callers === "calls" ? null : new LedgerOperators(cluster);
+  operators?.operateUntil(untilMs);
   const tempo = new Tempo(cluster.scheduler, cluster.prng.fork(), 0);
   injectFaults(cluster, untilMs, tempo, true);
   injectOwnerFaults(cluster, untilMs);
@@ -54,6 +65,7 @@ export function runLedgerSeed(seed: number, faultsMs = 20_000): LedgerRun {
   story.alignClocks();
   story.value(Promise.all(calls.map((call) => story.send(call, 15_000))));
   const unanswered = calls.filter(({ replies }) => replies.length === 0);
+  if (operators !== null) story.retryAllAlarms();
   for (const name of NAMES) story.value(story.sendToEach(name, LAST_ALARM_MS.delay));
   story.pass(LAST_ALARM_MS.fired);
 
@@ -64,11 +76,13 @@ export function runLedgerSeed(seed: number, faultsMs = 20_000): LedgerRun {
     ...[...ledgers].flatMap(([key, ledger]) =>
       alarmViolations(key, ledger, story.storedNames(key)),
     ),
+    ...[...ledgers].flatMap(([key, ledger]) => operators?.violationsOf(key, ledger) ?? []),
   ];
   const replied = calls.filter(({ replies }) => replies.length > 0);
   const settled = replied.filter(({ wasUnknown }) => wasUnknown).length;
   const fired = [...ledgers.values()].reduce((sum, ledger) => sum + ledger.fired, 0);
-  return { seed, violations, counts: { replied: replied.length, settled, fired } };
+  const counts = { replied: replied.length, settled, fired };
+  return { seed, violations, counts, operated: operators?.counts ?? null };
 }
 
 function callViolations({ id, replies }: SentCall, { calls }: Ledger): string[] {
@@ -95,13 +109,17 @@ class LedgerStory extends Story {
 
   constructor(seed: number) {
     const isAttached = seed % 2 === 0;
+    const work = () =>
+      new Promise<void>(
+        (resolve) => void this.cluster.scheduler.after(OPERATED_MS.handler, resolve),
+      );
     const configure = () => ({
       sharding: { shards: SHARDS, placement: "rendezvous" as const },
       statePrefixes: [PREFIX],
-      stepRunner: isAttached ? undefined : ledgerRunner(),
+      stepRunner: isAttached ? undefined : ledgerRunner(work),
     });
     super({ generations: true, drift: true, attach: () => isAttached, configure }, seed);
-    this.services = new Services(this.cluster, ledgerRunner);
+    this.services = new Services(this.cluster, () => ledgerRunner(work));
     this.services.startWithHandlers();
   }
 
@@ -141,6 +159,12 @@ class LedgerStory extends Story {
     } catch (error) {
       call.wasUnknown ||= HedgerowError.is(error, "outcome_unknown", "timeout");
     }
+  }
+
+  /** Faults may have failed an alarm, or given it a long pause. */
+  retryAllAlarms(): void {
+    this.value((this.#node.core.alarms as Alarms).admin.retry({ prefix: PREFIX, after: "" }, {}));
+    this.pass(OPERATED_MS.last);
   }
 
   ledgerOf(key: string): Ledger {

@@ -155,7 +155,7 @@ function relayRunner(relay: (call: Call) => Promise<void>) {
     if (key !== undefined) await relay({ key, id: `${name}@${at}`, name: "renew", delayMs });
   };
   const keyState = {
-    initial: { calls: [], pending: {}, fired: 0, misfired: [] } satisfies Ledger,
+    initial: { calls: [], pending: {}, fired: 0, misfired: [], operated: {} } satisfies Ledger,
     onAlarm: fire(""),
     alarms: { remind: { run: fire("remind") }, renew: { run: fire("renew") } },
     onMessage(ledger: Ledger, data: Uint8Array, step: KeyStep<null>) {

@@ -39,6 +39,10 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
         summary: "allow deletes, expiry and transactions in an existing log",
         load: () => import("./commands/schema-upgrade.ts"),
       },
+      view: {
+        summary: "print the SQL of a PostgreSQL view of the actors or keys with a prefix",
+        load: () => import("./commands/schema-view.ts"),
+      },
     },
   },
   ca: {

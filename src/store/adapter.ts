@@ -51,6 +51,8 @@ export interface Adapter {
   open(url: string, options: OpenOptions): Promise<Store>;
   /** null: nodes create the tables. */
   readonly schema: Schema | null;
+  /** The statement that creates a view of the keys with a prefix. Uses no database. Default: the store has no views. */
+  viewStatement?(url: string, view: KeyView): Promise<string>;
   /** Checks a database for `hedgerow doctor`, without changing it. */
   check(url: string, options: CheckOptions): Promise<StoreReport>;
   /** Copies a whole database into an empty file. Default: the database has its own backups. */
@@ -71,6 +73,14 @@ export interface Schema {
     options: TableNames & Pick<OpenOptions, "runtime" | "logger">,
     call: CallOptions,
   ): Promise<readonly string[]>;
+}
+
+/** A view in SQL of the present values of the keys with a prefix. */
+export interface KeyView {
+  readonly prefix: string;
+  /** `NAME` or `SCHEMA.NAME`, as the user typed it. */
+  readonly name: string;
+  readonly tables: TableNames;
 }
 
 export interface CheckOptions extends TableNames {

@@ -25,6 +25,7 @@ const HARMLESS = [
   "semaphore acquire",
   "k8s manifest",
   "schema print",
+  "schema view",
   "help",
   "nothing",
   "",

@@ -24,5 +24,7 @@ export const postgres: Adapter = {
     apply: async (url, options, call) =>
       (await import("./open.ts")).applySchema({ ...options, url }, call),
   },
+  viewStatement: async (url, view) =>
+    (await import("./schema/key-view.ts")).keyViewStatement(view, schemaOfUrl(url)),
   check: async (url, options) => (await import("./doctor.ts")).checkPostgres(url, options),
 };

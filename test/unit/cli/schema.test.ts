@@ -138,3 +138,48 @@ describe("without credentials of Google Cloud", () => {
     });
   });
 });
+
+describe("schema view", () => {
+  const POSTGRES = ["--store", "postgres://somebody:hunter2@127.0.0.1:1/shop?schema=hedgerow"];
+
+  test("prints one statement, or an array with it, without a database", async () => {
+    const argv = ["schema", "view", "subs/", "subs", ...POSTGRES];
+    const { stdout } = await cli(argv);
+    expect(stdout).toMatch(/^DO \$hedgerow\$\n.*VIEW "hedgerow"\."subs" .*\$hedgerow\$;\n$/s);
+    expect(JSON.parse((await cli([...argv, "--json"])).stdout)).toEqual([stdout.slice(0, -2)]);
+  });
+
+  test.each([
+    [["subs/", "subs"], "no database is given"],
+    [["subs/", "subs", "--store", "none"], "no database is given"],
+    [
+      ["subs/", "subs", "--store", "sqlite:a.db"],
+      "this is SQLite: read the actors with a client's list_actors",
+    ],
+    [
+      ["subs/", "subs", "--store", SPANNER],
+      "this is Cloud Spanner: read the actors with a client's list_actors",
+    ],
+    [["", "subs", ...POSTGRES], "the prefix is empty"],
+    ...["_", "__", "__hedgerow/", "__calls/subs/"].map((prefix) => [
+      [prefix, "subs", ...POSTGRES],
+      "the prefix matches Hedgerow's own keys",
+    ]),
+    [["subs/*", "subs", ...POSTGRES], "is no pattern"],
+    [["subs/\n", "subs", ...POSTGRES], "an unprintable character"],
+    [["a".repeat(601), "subs", ...POSTGRES], "more than 600 bytes"],
+    ...["", "Subs", "a.b.c", "a;b", "a".repeat(53)].map((name) => [
+      ["subs/", name, ...POSTGRES],
+      "the view's name is invalid",
+    ]),
+    [["subs/", "subs", "--log-table", "a;b", ...POSTGRES], "a;b"],
+    [["subs/", "subs", "--log-table", "", ...POSTGRES], "without a log table"],
+  ] as [string[], string][])("invalid input %# is refused in one line", async (argv, problem) => {
+    const { code, stdout, stderr } = await cli(["schema", "view", ...argv]);
+    expect([code, stdout, stderr.split("\n")]).toEqual([
+      2,
+      "",
+      [expect.stringContaining(problem), ""],
+    ]);
+  });
+});

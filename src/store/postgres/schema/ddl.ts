@@ -18,7 +18,7 @@ import { quoteText, revokeOthers, sortKey } from "../sql.ts";
 import { qualify, qualifyTables, quoteName, type Tables } from "./tables.ts";
 
 /** Maximum length of a table name. PostgreSQL truncates longer names, and the longest suffix is `_by_time`. */
-const MAX_TABLE_NAME = 63 - "_by_time".length;
+export const MAX_TABLE_NAME = 63 - "_by_time".length;
 /** Maximum size of a log table whose index is built within a transaction. That takes about 100 ms. */
 const MAX_BLOCKING_BYTES = 16 * 1024 * 1024;
 

@@ -437,6 +437,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     ],
     except: inFolder(
       "process/releases",
+      "call-right",
       "export",
       "hanging-fetches",
       "expiring-ids",

@@ -2,12 +2,15 @@ import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { HedgerowError } from "../../errors.ts";
 import { exceeds, MAX_KEY_BYTES } from "../../limits.ts";
 
-/** Permission of a token, or of one entry of a scope. "write" includes "read". */
+/** Permission of a token for all names. "write" includes "read". */
 export type Permission = "read" | "write";
 
-/** A permission for one name, or for all names that begin with `text`. */
+/** What an entry of a scope allows. "call" allows only messages to a key's owner. "write" includes the other two. */
+export type Right = Permission | "call";
+
+/** A right for one name, or for all names that begin with `text`. */
 export interface ScopeEntry {
-  readonly permission: Permission;
+  readonly right: Right;
   readonly text: string;
   readonly isPrefix: boolean;
 }
@@ -18,7 +21,10 @@ export interface ListedScope {
   readonly entries: readonly ScopeEntry[];
 }
 
-const ENTRY = /^(rw|ro):([^*]*)(\*?)$/i;
+/** The word of each right in a line. */
+const KEYWORDS: Readonly<Record<Right, string>> = { write: "rw", read: "ro", call: "call" };
+const RIGHTS = Object.keys(KEYWORDS) as Right[];
+const ENTRY = /^(\w+):([^*]*)(\*?)$/;
 /** A prefix ends in one of these. Otherwise `shop*` would cover `shopping/`, and `users/7*` would cover `users/70`. */
 const SEPARATED = /[/:]$/;
 /** Signs of a list, of a shell's quoting or of a wrong encoding, which would otherwise become part of a name. */
@@ -30,16 +36,18 @@ const MAX_SHOWN_CHARACTERS = 200;
 
 /** Parses a word such as `rw:shop/*`. Returns the fix for an invalid word, but never the word, which may be a token. */
 export function parseEntry(word: string): ScopeEntry | string {
-  const [, access = "", text = "", star] = ENTRY.exec(word) ?? [];
+  const [, keyword = "", text = "", star] = ENTRY.exec(word) ?? [];
+  const right = RIGHTS.find((each) => KEYWORDS[each] === keyword.toLowerCase());
   const isPrefix = star === "*";
   if (UNTYPABLE.test(word)) return "has a comma, a quote or an unprintable character: leave it out";
   // `rw:$SERVICE/*` with an empty variable must not cover all names that begin with a slash.
-  if (/^[/:]?$/.test(text)) return "is invalid: give rw: or ro: and a name, as in rw:shop/*";
+  if (right === undefined || /^[/:]?$/.test(text))
+    return "is invalid: give rw:, ro: or call: and a name, as in rw:shop/*";
   if (isPrefix !== SEPARATED.test(text))
     return "is no name and no prefix: end a prefix in /* or :*";
   const reserved = RESERVED.find((prefix) => text.startsWith(prefix));
   if (reserved !== undefined) return `begins with ${reserved}, which is reserved: leave it out`;
-  return { permission: access.toLowerCase() === "rw" ? "write" : "read", text, isPrefix };
+  return { right, text, isPrefix };
 }
 
 /** A warning for each entry that another one includes. Its author may expect `ro` to limit a wider `rw`. */
@@ -54,15 +62,15 @@ export function needlessEntryWarnings({ name, entries }: ListedScope): string[] 
   });
 }
 
-function wordOf({ permission, text, isPrefix }: ScopeEntry): string {
-  return `${permission === "write" ? "rw" : "ro"}:${text}${isPrefix ? "*" : ""}`;
+function wordOf({ right, text, isPrefix }: ScopeEntry): string {
+  return `${KEYWORDS[right]}:${text}${isPrefix ? "*" : ""}`;
 }
 
-function wordsThatInclude({ permission, text, isPrefix }: ScopeEntry): string[] {
+function wordsThatInclude({ right, text, isPrefix }: ScopeEntry): string[] {
   const prefixes = [...text.matchAll(/[/:]/g)].map(({ index }) => `${text.slice(0, index + 1)}*`);
   const names = isPrefix ? prefixes : [...prefixes, text];
-  const accesses = permission === "write" ? ["rw"] : ["rw", "ro"];
-  return accesses.flatMap((access) => names.map((name) => `${access}:${name}`));
+  const wider = RIGHTS.filter((given) => includes(given, right));
+  return wider.flatMap((given) => names.map((name) => `${KEYWORDS[given]}:${name}`));
 }
 
 /** The names that a token may use. Entries only add rights. A check takes at most one lookup for each separator in the name. */
@@ -70,8 +78,8 @@ export class Scope {
   readonly name: string;
   /** Whether the scope may write any name. */
   readonly mayWrite: boolean;
-  readonly #names = new Map<string, Permission>();
-  readonly #prefixes = new Map<string, Permission>();
+  readonly #names = new Map<string, Set<Right>>();
+  readonly #prefixes = new Map<string, Set<Right>>();
   /** The distinct lengths of the prefixes. */
   readonly #prefixLengths: readonly number[];
 
@@ -81,30 +89,31 @@ export class Scope {
     private readonly onRefusal: () => void = () => {},
   ) {
     this.name = name;
-    this.mayWrite = entries.some(({ permission }) => permission === "write");
-    for (const { permission, text, isPrefix } of entries) {
+    this.mayWrite = entries.some(({ right }) => right === "write");
+    for (const { right, text, isPrefix } of entries) {
       const known = isPrefix ? this.#prefixes : this.#names;
-      if (known.get(text) !== "write") known.set(text, permission);
+      const included = RIGHTS.filter((needed) => includes(right, needed));
+      known.set(text, new Set([...(known.get(text) ?? []), ...included]));
     }
     this.#prefixLengths = [...new Set(this.#prefixes.keys().map(({ length }) => length))];
   }
 
-  covers(needed: Permission, name: string): boolean {
-    return includes(this.#names.get(name), needed) || this.coversPrefix(needed, name);
+  covers(needed: Right, name: string): boolean {
+    return this.#names.get(name)?.has(needed) === true || this.coversPrefix(needed, name);
   }
 
   /** Whether the scope covers all names that begin with `prefix`. An entry with an exact name never does. */
-  coversPrefix(needed: Permission, prefix: string): boolean {
+  coversPrefix(needed: Right, prefix: string): boolean {
     for (const length of this.#prefixLengths) {
       const last = prefix[length - 1];
       if (last !== "/" && last !== ":") continue;
-      if (includes(this.#prefixes.get(prefix.slice(0, length)), needed)) return true;
+      if (this.#prefixes.get(prefix.slice(0, length))?.has(needed) === true) return true;
     }
     return false;
   }
 
   /** `forbidden`, or null if the scope covers the name. Clients read the name in the error's `key`. */
-  nameRefusal(needed: Permission, name: string): HedgerowError | null {
+  nameRefusal(needed: Right, name: string): HedgerowError | null {
     if (this.covers(needed, name)) return null;
     const fix = "use a name of that scope, or add this one to its line in the nodes' tokens";
     const key = exceeds(name, MAX_KEY_BYTES) ? undefined : name;
@@ -112,7 +121,7 @@ export class Scope {
   }
 
   /** `forbidden`, or null if the scope covers the prefix. */
-  prefixRefusal(needed: Permission, prefix: string): HedgerowError | null {
+  prefixRefusal(needed: Right, prefix: string): HedgerowError | null {
     if (this.coversPrefix(needed, prefix)) return null;
     const names = prefix === "" ? "all names" : `all names that begin with ${shown(prefix)}`;
     return this.refusalError(`${needed} ${names}`, "give a prefix within that scope");
@@ -126,7 +135,7 @@ export class Scope {
   }
 }
 
-function includes(given: Permission | undefined, needed: Permission): boolean {
+function includes(given: Right, needed: Right): boolean {
   return given === "write" || given === needed;
 }
 

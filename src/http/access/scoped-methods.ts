@@ -30,6 +30,7 @@ const EPHEMERAL_LOCKS = "hedgerow/ephemeral/client/";
 
 const reads: Check<string> = (scope, name) => scope.nameRefusal("read", name);
 const writes: Check<string> = (scope, name) => scope.nameRefusal("write", name);
+const calls: Check<string> = (scope, key) => scope.nameRefusal("call", key);
 const readsPrefix: Check<string> = (scope, prefix) => scope.prefixRefusal("read", prefix);
 
 const holdsLock: Check<string> = (scope, name) =>
@@ -63,8 +64,8 @@ export const SCOPED_METHODS: {
   },
   delete: { ...REMOVAL },
   purge: { ...REMOVAL },
-  sendToOwner: { key: writes },
-  sendToOwnerOnce: { key: writes },
+  sendToOwner: { key: calls },
+  sendToOwnerOnce: { key: calls },
   getActor: { key: reads },
   changeAlarm: { key: writes },
   eraseActor: { key: writes },

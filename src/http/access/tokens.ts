@@ -73,7 +73,7 @@ function parseLine(line: string): ListedToken | string {
   const token = unquoted(quoted);
   const permission = PERMISSIONS[word.toLowerCase()];
   if (permission !== undefined && TOKEN.test(token)) return { token, permission };
-  return /(^|\s)r[wo]:/i.test(line)
+  return /(^|\s)(rw|ro|call):/i.test(line)
     ? "rights need a line of the form scope NAME TOKEN rw:shop/* ro:flags/*, with spaces between them"
     : "give rw TOKEN or ro TOKEN, the token of letters, digits and - . _ ~ + /";
 }

@@ -167,7 +167,9 @@ async function wrongOutcomesOf(way: Way, method: MethodName, foreign: readonly s
     const outside = need.endsWith("prefix") ? [...foreign, "nightly"] : foreign;
     return [
       ...outside.map((name) => check(requestWith(method, path, name), "shop", true)),
-      check(requestWith(method, path, `flags/${method}`), "shop", need.startsWith("write")),
+      check(requestWith(method, path, `flags/${method}`), "shop", !need.startsWith("read")),
+      check(requestWith(method, path, `shop/${method}`), "caller", need !== "call"),
+      check(requestWith(method, path, `flags/${method}`), "caller", true),
     ];
   };
   const own = request(`shop/${method}`);

@@ -50,6 +50,21 @@ test.each([
   );
 });
 
+test.each([
+  ["call:shop/*", ["call"]],
+  ["CALL:shop/a", ["call"]],
+  ["call:shop/* ro:shop/*", ["read", "call"]],
+  ["ro:shop/a call:shop/a", ["read", "call"]],
+  ["ro:shop/* call:shop/b call:shop/a/*", ["read"]],
+  ["rw:shop/* call:shop/*", ["read", "write", "call"]],
+])("the rights %p allow %p for shop/a", (rights, expected) => {
+  const listed = parseTokens(`scope shop ${TOKEN} ${rights}`, "f");
+  const scope = tokensOf(listed).permissionOf(TOKEN) as Scope;
+  const all = ["read", "write", "call"] as const;
+  expect(all.filter((needed) => scope.covers(needed, "shop/a"))).toEqual(expected as never);
+  expect(scope.mayWrite).toBe(expected.includes("write"));
+});
+
 test("an exact entry covers no prefix", () => {
   const scope = tokensOf(parseTokens(LINE, "f")).permissionOf(TOKEN) as Scope;
   const covered = [...NAMES, ...OTHER_NAMES].filter((name) => scope.coversPrefix("read", name));
@@ -63,6 +78,7 @@ test.each([
   [`scope ${TOKEN} a-service-with-a-long-name rw:a/*`, "give the scope a name of up to 15 "],
   ["scope shop short rw:a/*", "the token has fewer than 16 characters"],
   [`rw ${TOKEN} rw:shop/*`, "rights need a line of the form scope NAME TOKEN"],
+  [`rw ${TOKEN} call:shop/*`, "rights need a line of the form scope NAME TOKEN"],
   [`scpoe shop ${TOKEN} rw:shop/*`, "rights need a line of the form scope NAME TOKEN"],
   ...[
     "*",
@@ -72,6 +88,8 @@ test.each([
     "rw:/*",
     "rw::*",
     "wr:a/*",
+    "call:*",
+    "calls:a/*",
     "a/*",
     "rw:a/*/b",
     "rw:a/**",
@@ -88,6 +106,7 @@ test.each([
   ]),
   ...[
     "ro:__alarms/*",
+    "call:__calls/*",
     "rw:schedule/*",
     "rw:hedge/*",
     "ro:hedgerow/ephemeral/*",
@@ -178,6 +197,8 @@ test.each([
   ["ro:shop/a:b rw:shop/a:*", ["ro:shop/a:b"]],
   ["rw:shop/* ro:shop/* rw:shop/a", ["ro:shop/*", "rw:shop/a"]],
   ["rw:nightly ro:nightly", ["ro:nightly"]],
+  ["rw:shop/* call:shop/carts/* call:subs/* call:subs/1", ["call:shop/carts/*", "call:subs/1"]],
+  ["call:subs/* ro:subs/* rw:subs/1", []],
   ["ro:shop/* rw:shop/carts/* rw:shop/a", []],
   ["rw:shop ro:shop/* ro:shopping/* rw:nightly ro:nightly2", []],
 ])("among %p, the rights without an effect are %p", (rights, expected) => {

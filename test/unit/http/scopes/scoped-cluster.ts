@@ -17,11 +17,14 @@ export const TOKENS = {
   full: "full-0123456789abcdef",
   shop: "shop-0123456789abcdef",
   viewer: "viewer-0123456789abcdef",
+  caller: "caller-0123456789abcdef",
 } as const;
 export type Holder = keyof typeof TOKENS;
 
 export const SHOP_LINE = `scope shop ${TOKENS.shop} rw:shop/* ro:flags/* rw:nightly`;
-const OTHER_LINES = `rw ${TOKENS.full}\nscope viewer ${TOKENS.viewer} ro:shop/*`;
+const OTHER_LINES = `rw ${TOKENS.full}
+scope viewer ${TOKENS.viewer} ro:shop/*
+scope caller ${TOKENS.caller} call:shop/*`;
 
 /** The options of a call with this holder's token. */
 export function by(holder: Holder, signal?: AbortSignal) {

@@ -918,7 +918,7 @@ interface ErrorExtras {
     readonly retryDelayMs?: number | undefined;
     /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
-    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. */
+    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. For `listActors`: the first unreadable key. */
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords | undefined;
@@ -1367,9 +1367,11 @@ interface Cluster extends AsyncDisposable {
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     /**
      * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
-     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
-     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one. After a key
-     * of over 256 bytes it throws `expired` instead.
+     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`. A loop
+     * that outlasts its snapshot continues after its last key in a newer one.
+     *
+     * If a state does not fit, the loop first yields all other actors. It then throws the error of a handle's `state`, which
+     * names the first 20 such keys and counts the rest. A loop that ends early logs that text as a warning.
      *
      * @example
      * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);

@@ -3,12 +3,20 @@ package hedgerow
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
+	"strconv"
 	"strings"
+
+	"google.golang.org/protobuf/proto"
 )
 
-// Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes.
-const maxResumeKeyBytes = 256
+const (
+	// Maximum bytes of a key after which a list can continue at an older node. PostgreSQL may sort longer keys by their hashes.
+	maxResumeKeyBytes = 256
+	// Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones.
+	maxNamedKeys = 20
+)
 
 // ActorEntry is one actor of [Actor.List].
 type ActorEntry[T any] struct {
@@ -23,9 +31,10 @@ type ActorEntry[T any] struct {
 //	for each, err := range Subscriptions.List(ctx, cluster) { … }
 //
 // The states are those of one moment, unless the loop outlasts their history, which is kept for a minute. It then
-// continues after its last actor, with newer states. After a key of over 256 bytes it ends with [ErrExpired] instead.
+// continues after its last actor, with newer states.
 //
-// An error is the last item. A state that [ActorHandle.State] cannot read gives that error, which names the key.
+// An error is the last item. If [ActorHandle.State] cannot read a state, the loop first yields all other actors, and then
+// that error, which names the first 20 such keys and counts the rest. A loop that ends early logs it as a warning.
 func (a Actor[T]) List(ctx context.Context, client AnyClient) iter.Seq2[ActorEntry[T], error] {
 	return func(yield func(ActorEntry[T], error) bool) {
 		if err := a.list(ctx, client, func(each ActorEntry[T]) bool { return yield(each, nil) }); err != nil {
@@ -45,27 +54,76 @@ func (a Actor[T]) list(ctx context.Context, client AnyClient, yield func(ActorEn
 	if failure != nil {
 		return failure
 	}
+	var unreadable unreadableStates
 	for entry, err := range client.asClient().listStates(ctx, a.Prefix) {
 		if err != nil {
+			unreadable.warn(client.asClient())
 			return err
 		}
 		id := strings.TrimPrefix(entry.Key, a.Prefix)
 		state, err := a.At(client, id).decode(states, entry)
-		if err != nil || !yield(ActorEntry[T]{id, state}) {
-			return err
+		if err != nil {
+			unreadable.add(entry.Key, err)
+		} else if !yield(ActorEntry[T]{id, state}) {
+			unreadable.warn(client.asClient())
+			return nil
 		}
 	}
-	return nil
+	if unreadable.first == nil {
+		return nil
+	}
+	return unreadable.failure()
 }
 
-// listStates is like List, but continues in a new snapshot if one expires after it has given a new key. It leaves out the
-// key that equals the prefix, since an id is never empty.
+// unreadableStates has the states that one list has left out.
+type unreadableStates struct {
+	first   *Error
+	keys    []string
+	unnamed int
+}
+
+func (u *unreadableStates) add(key string, err error) {
+	if u.first == nil && !errors.As(err, &u.first) {
+		u.first = newError(ErrHandlerFailed, err, "%v", err)
+	}
+	if len(u.keys) < maxNamedKeys {
+		u.keys = append(u.keys, key)
+	} else {
+		u.unnamed++
+	}
+}
+
+// failure names the keys, and has the code and problem of the first.
+func (u *unreadableStates) failure() *Error {
+	quoted := make([]string, len(u.keys))
+	for i, key := range u.keys {
+		quoted[i] = strconv.Quote(key)
+	}
+	named := strings.Join(quoted, ", ")
+	if u.unnamed > 0 {
+		named += fmt.Sprintf(" and %d more", u.unnamed)
+	}
+	failure := newError(u.first.Code, u.first, "the list has left out the unreadable states of %s: %s", named, u.first.Message)
+	failure.Key = u.keys[0]
+	return failure
+}
+
+// warn logs the failure for a loop that ends early.
+func (u *unreadableStates) warn(client *Client) {
+	if u.first != nil {
+		client.logger.Warn(u.failure().Message)
+	}
+}
+
+// listStates is like List, but continues in a new snapshot if one expires. A node before 0.9.0 cannot do that, so the list
+// then starts again and skips its keys, if the snapshot has given a new key. It leaves out the key that equals the prefix,
+// since an id is never empty.
 func (c *Client) listStates(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for last, hasExpired := prefix, true; hasExpired; {
 			start := last
 			hasExpired = false
-			for entry, err := range c.List(ctx, prefix) {
+			for entry, err := range c.listEntries(ctx, prefix, proto.Bool(true)) {
 				switch {
 				case errors.Is(err, ErrExpired) && last != start && len(last) <= maxResumeKeyBytes:
 					hasExpired = true

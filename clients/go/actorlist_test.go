@@ -68,9 +68,53 @@ func TestListYieldsMigratedActorsPageByPageAndNamesAStateThatDoesNotFit(t *testi
 	} {
 		must(cluster.Put(ctx, listed.Prefix+"b", state))
 		entries, err := list()
-		expect(t, entries, "[{a {1}}]")
-		expectError(t, err, code, fmt.Sprintf("%q", listed.Prefix+"b"))
+		expect(t, entries, "[{a {1}} {c {3}}]")
+		expectError(t, err, code, fmt.Sprintf("unreadable states of %q: ", listed.Prefix+"b"))
 	}
+}
+
+func TestListNamesTwentyUnreadableStatesOrLogsThemIfItEndsEarly(t *testing.T) {
+	ctx, cluster := begin(t)
+	listed := shows
+	listed.Prefix = nameOf(t, 0) + "/"
+	for number := range 22 {
+		must(cluster.Put(ctx, fmt.Sprintf("%s%02d", listed.Prefix, number), "no JSON"))
+	}
+	must(cluster.Put(ctx, listed.Prefix+"z", `{"revenue":1}`))
+	var logged logRecorder
+	config := logged.config()
+	config.Addresses, config.Token, config.Timeout = addresses, token, patience
+	reader := must(hedgerow.Connect(config))
+	defer reader.Close()
+	named := fmt.Sprintf("%q and 2 more: ", listed.Prefix+"19")
+
+	var last error
+	for _, last = range listed.List(ctx, reader) {
+	}
+	expectError(t, last, hedgerow.ErrHandlerFailed, named)
+	expect(t, []any{last.(*hedgerow.Error).Key == listed.Prefix+"00", logged.count("and 2 more")}, "[true 0]")
+	for entry, err := range listed.List(ctx, reader) {
+		expect(t, []any{entry, err}, "[{z {1}} <nil>]")
+		break
+	}
+	expect(t, logged.count("and 2 more"), 1)
+}
+
+func TestOnlyAListOfActorsAsksTheNodeToRenewItsSnapshot(t *testing.T) {
+	ctx, _ := begin(t)
+	listed := shows
+	listed.Prefix = nameOf(t, 0) + "/"
+	proxy := newNodeProxy(t, addresses[0])
+	renews := make(chan bool, 10)
+	proxy.set("List", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
+		body := must(io.ReadAll(r.Body))
+		renews <- decode(body, &pb.ListRequest{}).GetRenewSnapshot()
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		pass.ServeHTTP(w, r)
+	})
+	reader := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}, DisableSharedRequests: true})
+	expect(t, []any{firstError(listed.List(ctx, reader)), <-renews}, "[<nil> true]")
+	expect(t, []any{firstError(reader.List(ctx, listed.Prefix)), <-renews}, "[<nil> false]")
 }
 
 func TestListWhoseSnapshotExpiresAfterALongKeyFails(t *testing.T) {

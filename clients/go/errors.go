@@ -71,7 +71,7 @@ type Error struct {
 	// The problem and its fix.
 	Message string
 	// For ErrConflict: the key, and its newest version. The version is empty if the key is absent.
-	// For ErrForbidden, Key is the name that the token's scope lacks.
+	// For ErrForbidden, Key is the name that the token's scope lacks. For [Actor.List], it is the first unreadable key.
 	Key, Current string
 	// Minimum time before a repeated call can succeed, if known.
 	RetryDelay time.Duration

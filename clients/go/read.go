@@ -69,8 +69,13 @@ func (c *Client) History(ctx context.Context, key string) iter.Seq2[Entry, error
 
 // List yields the keys with a prefix and their values, all as of one moment. An error is the last item.
 func (c *Client) List(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
+	return c.listEntries(ctx, prefix, nil)
+}
+
+func (c *Client) listEntries(ctx context.Context, prefix string, renewSnapshot *bool) iter.Seq2[Entry, error] {
 	return paged(func(token string) ([]Entry, string, error) {
-		page, err := call(ctx, c, policy{what: "List", limit: c.readCalls}, api.List, &pb.ListRequest{Prefix: prefix, PageToken: token})
+		request := &pb.ListRequest{Prefix: prefix, PageToken: token, RenewSnapshot: renewSnapshot}
+		page, err := call(ctx, c, policy{what: "List", limit: c.readCalls}, api.List, request)
 		return entriesOf(page.GetEntries()), page.GetNextPageToken(), err
 	})
 }

@@ -272,9 +272,11 @@ export interface Cluster extends AsyncDisposable {
   ): ActorHandle<State, Methods>;
   /**
    * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
-   * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
-   * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one. After a key
-   * of over 256 bytes it throws `expired` instead.
+   * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`. A loop
+   * that outlasts its snapshot continues after its last key in a newer one.
+   *
+   * If a state does not fit, the loop first yields all other actors. It then throws the error of a handle's `state`, which
+   * names the first 20 such keys and counts the rest. A loop that ends early logs that text as a warning.
    *
    * @example
    * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);

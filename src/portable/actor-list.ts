@@ -10,9 +10,12 @@ import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { stateDecoderOf } from "./actor-handle.ts";
 import { checkedActor } from "./checked-actor.ts";
+import { RENEWS_SNAPSHOT } from "./renews-snapshot.ts";
 
-/** Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes. */
+/** Maximum bytes of a key after which a list can continue at an older node. PostgreSQL may sort longer keys by their hashes. */
 const MAX_RESUME_KEY_BYTES = 256;
+/** Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones. */
+const MAX_NAMED_KEYS = 20;
 
 /** Implements `Cluster.listActors`. Checks its arguments at once, and reads nothing before the loop begins. */
 export function listActors<State extends object>(
@@ -27,25 +30,67 @@ export function listActors<State extends object>(
   const decode = stateDecoderOf<State>(logger, actor);
   const open = (signal: AbortSignal) => entriesUnder(cluster, prefix, { ...options, signal });
   return withLeaveSignal(async function* (left) {
-    for await (const { key, value } of untilLeft(left, options?.signal, open))
-      yield { id: key.slice(prefix.length), state: decode(key, value) };
+    const unreadable = new UnreadableStates();
+    try {
+      for await (const { key, value } of untilLeft(left, options?.signal, open)) {
+        let state: State;
+        try {
+          state = decode(key, value);
+        } catch (error) {
+          unreadable.add(key, HedgerowError.from(error));
+          continue;
+        }
+        yield { id: key.slice(prefix.length), state };
+      }
+      const error = left.aborted ? null : unreadable.takeError();
+      if (error !== null) throw error;
+    } finally {
+      // A loop that ends early gets no error of its own.
+      const error = unreadable.takeError();
+      if (error !== null) logger.warn(error.message);
+    }
   });
+}
+
+/** The states that one list has left out. */
+class UnreadableStates {
+  #first: HedgerowError | null = null;
+  readonly #keys: string[] = [];
+  #unnamed = 0;
+
+  add(key: string, error: HedgerowError): void {
+    this.#first ??= error;
+    if (this.#keys.length < MAX_NAMED_KEYS) this.#keys.push(key);
+    else this.#unnamed++;
+  }
+
+  /** The error that names the keys, with the code and problem of the first. null if there is none, or if it was taken. */
+  takeError(): HedgerowError | null {
+    const first = this.#first;
+    if (first === null) return null;
+    this.#first = null;
+    const named = this.#keys.map((key) => JSON.stringify(key)).join(", ");
+    const more = this.#unnamed === 0 ? "" : ` and ${this.#unnamed} more`;
+    const message = `the list has left out the unreadable states of ${named}${more}: ${first.message}`;
+    return new HedgerowError(first.code, message, { cause: first, key: this.#keys[0] });
+  }
 }
 
 /**
  * Leaves out the key that equals the prefix, since an id is never empty. A snapshot of states lasts only a minute, so a
- * slow loop continues in a new one.
+ * slow loop continues in a new one. A node before 0.9.0 cannot do that, so the list then starts again and skips its keys.
  */
 async function* entriesUnder(
   cluster: Pick<Cluster, "scan">,
   prefix: string,
   options: CallOptions,
 ): AsyncGenerator<LogEntry, void, undefined> {
+  const renewing = { ...options, [RENEWS_SNAPSHOT]: true };
   let last = prefix;
   for (;;) {
     const start = last;
     try {
-      for await (const entry of cluster.scan(prefix, options)) {
+      for await (const entry of cluster.scan(prefix, renewing)) {
         if (compareUtf8(entry.key, start) <= 0) continue;
         last = entry.key;
         yield entry;

@@ -722,12 +722,20 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxNamedAlarms",
     },
     {
-      what: "maximum bytes of a key after which a list of actors continues in a new snapshot",
+      what: "maximum bytes of a key after which a list of actors continues at an older node",
       count: 256,
       why: "PostgreSQL sorts by 600 characters and then by hash, and needs two for an escaped character.",
       typescript: "actor-list.ts MAX_RESUME_KEY_BYTES",
       python: "listing.py _MAX_RESUME_KEY_BYTES",
       go: "maxResumeKeyBytes",
+    },
+    {
+      what: "maximum unreadable keys that a list of actors names in its error",
+      count: 20,
+      why: "A list's memory and its error stay small, also if no state fits.",
+      typescript: "actor-list.ts MAX_NAMED_KEYS",
+      python: "listing.py _MAX_NAMED_KEYS",
+      go: "maxNamedKeys",
     },
     {
       what: "maximum characters of a rejection's text",

@@ -13,10 +13,13 @@ import {
   silentLogger,
   textOf,
 } from "../../src/index.ts";
+import { formatCursor } from "../../src/keys/read/cursor.ts";
+import { RENEWS_SNAPSHOT } from "../../src/portable/renews-snapshot.ts";
 import { atEnd } from "../kit/at-end.ts";
+import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_DD91C41B } from "../kit/released.ts";
+import { RELEASE_0BEBC475, RELEASE_DD91C41B } from "../kit/released.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
 import { failureOf, until } from "../kit/wait.ts";
 
@@ -146,11 +149,36 @@ describe.each([
     expect([await a?.findState(), await gone?.findState()]).toEqual([migrated, undefined]);
 
     await cluster.put("shows/c", '{"__hedgerow_version":2,"takings":"many"}');
+    await cluster.actor(Show, "d").sell(1);
     const unfit = { code: "handler_failed", message: expect.stringContaining('"shows/c"') };
-    expect(await failureOf(listed())).toMatchObject(unfit);
+    const ids: string[] = [];
+    const listing = Array.fromAsync(cluster.listActors(Show), ({ id }) => ids.push(id));
+    expect([await failureOf(listing), ids]).toMatchObject([unfit, ["a", "b/1", "d"]]);
     expect(await failureOf(cluster.actor(Show, "c").findState())).toMatchObject(unfit);
   });
 });
+
+test("a page whose snapshot has expired continues after its key only on request, and never at a node of 0.8.0", async () => {
+  const prefix = "shows/";
+  // This position is beyond the table's end.
+  const cursor = { at: 2 ** 51, snapshot: { after: "shows/a", startedAt: 0 } };
+  const page = { prefix, pageToken: formatCursor(cursor, prefix) };
+  const renewing = { ...page, [RENEWS_SNAPSHOT]: true };
+  const clientAt = async (program?: string[]) => {
+    const client = connect((await serve(await testFolder(), FLAGS, program)).url, QUIET);
+    atEnd(() => client.close());
+    for (const id of ["a", "b"]) await client.put(prefix + id, "{}");
+    return client;
+  };
+  const client = await clientAt();
+  expect(await failureOf(client.list(page))).toMatchObject({ code: "expired" });
+  expect((await client.list(renewing)).entries).toMatchObject([{ key: "shows/b" }]);
+
+  const atOlderNode = await clientAt([await RELEASE_0BEBC475.binary()]);
+  expect(await failureOf(atOlderNode.list(renewing))).toMatchObject({ code: "expired" });
+  const listed = await Array.fromAsync(atOlderNode.listActors(Unversioned), ({ id }) => id);
+  expect(listed).toEqual(["a", "b"]);
+}, 600_000);
 
 test("a token whose scope reads a prefix lists its actors over several pages, and no others", async () => {
   const folder = await testFolder();
@@ -169,6 +197,31 @@ test("a token whose scope reads a prefix lists its actors over several pages, an
   expect(await viewer.actor(Unversioned, "0007").findState()).toEqual(Unversioned.initial);
   const Foreign = actor({ ...Unversioned, prefix: "games/" });
   expect(await failureOf(viewer.listActors(Foreign).next())).toMatchObject({ code: "forbidden" });
+});
+
+test("a token with only the right to call calls actors, also with an id and from a shell, and does nothing else with them", async () => {
+  const folder = await testFolder();
+  const [full, token] = ["full-0123456789abcdef", "caller-0123456789abcdef"];
+  const env = { HEDGEROW_CLIENT_TOKENS: `rw ${full},scope caller ${token} call:shows/*` };
+  const { url } = await serve(folder, FLAGS, undefined, env);
+  await using service = await attach(url, { ...QUIET, token: full, actors: [Unversioned] });
+  await using caller = connect(url, { ...QUIET, token });
+  const show = caller.actor(Unversioned, "7");
+  const once = show.with({ id: "event" });
+  expect([await show.sell(1), await once.sell(2), await once.sell(2)]).toEqual([1, 3, 3]);
+  const send = ["send", '{"method":"sell","args":[4]}', "--key", show.key, "--server", url];
+  expect(await cli(send, { HEDGEROW_TOKEN: token })).toMatchObject({ code: 0, stdout: "7\n" });
+  const Foreign = actor({ ...Unversioned, prefix: "games/" });
+  for (const refused of [
+    () => show.state(),
+    () => show.watch().next(),
+    () => caller.listActors(Unversioned).next(),
+    () => caller.put(show.key, "{}"),
+    () => caller.purge(show.key),
+    () => caller.actor(Foreign, "7").sell(1),
+  ])
+    expect(await failureOf(refused())).toMatchObject({ code: "forbidden" });
+  expect(await service.actor(Unversioned, "7").state()).toMatchObject({ takings: 7 });
 });
 
 test("a node of 0.6.0 is refused for a version, and serves an actor without one", async () => {

@@ -289,7 +289,7 @@ type HedgerowServiceClient interface {
 	// Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
 	// snapshot of the first page. Any node accepts the request for the next page.
 	//
-	// - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+	// - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	// Sends a message to the leader's handler, and returns the handler's reply. Waits while the cluster has no leader.
 	// The handler gets the message at most once.
@@ -1849,7 +1849,7 @@ type HedgerowServiceHandler interface {
 	// Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
 	// snapshot of the first page. Any node accepts the request for the next page.
 	//
-	// - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+	// - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
 	List(context.Context, *ListRequest) (*ListResponse, error)
 	// Sends a message to the leader's handler, and returns the handler's reply. Waits while the cluster has no leader.
 	// The handler gets the message at most once.

@@ -2537,7 +2537,10 @@ type ListRequest struct {
 	// Maximum entries in the response, 1 to 1,000. 0: 1,000.
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Empty for the first page. Then `next_page_token` of the last response, with the same `prefix`.
-	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice, but
+	// the pages are then of several moments, and have different cursors. Nodes before 0.9.0 ignore this field.
+	RenewSnapshot *bool `protobuf:"varint,4,opt,name=renew_snapshot,json=renewSnapshot,proto3,oneof" json:"renew_snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2591,6 +2594,13 @@ func (x *ListRequest) GetPageToken() string {
 		return x.PageToken
 	}
 	return ""
+}
+
+func (x *ListRequest) GetRenewSnapshot() bool {
+	if x != nil && x.RenewSnapshot != nil {
+		return *x.RenewSnapshot
+	}
+	return false
 }
 
 type ListResponse struct {
@@ -14536,12 +14546,14 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aversion\x18\x06 \x01(\tR\aversion\x12\x18\n" +
 	"\adeleted\x18\a \x01(\bR\adeleted\x12+\n" +
 	"\x03ttl\x18\b \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n" +
-	"\tephemeral\x18\t \x01(\bR\tephemeral\"Z\n" +
+	"\tephemeral\x18\t \x01(\bR\tephemeral\"\x99\x01\n" +
 	"\vListRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"|\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12*\n" +
+	"\x0erenew_snapshot\x18\x04 \x01(\bH\x00R\rrenewSnapshot\x88\x01\x01B\x11\n" +
+	"\x0f_renew_snapshot\"|\n" +
 	"\fListResponse\x12,\n" +
 	"\aentries\x18\x01 \x03(\v2\x12.hedgerow.v1.EntryR\aentries\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n" +
@@ -16109,6 +16121,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[26].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[27].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[28].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[30].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[39].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[41].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[44].OneofWrappers = []any{

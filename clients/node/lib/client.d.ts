@@ -697,7 +697,7 @@ interface ErrorExtras {
     readonly retryDelayMs?: number | undefined;
     /** For `conflict` of a conditional put: the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
-    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. */
+    /** For `conflict`, and for a key that the store cannot write: that key. For `forbidden`: the name that the scope lacks. For `listActors`: the first unreadable key. */
     readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords$1 | undefined;
@@ -1146,9 +1146,11 @@ interface Cluster extends AsyncDisposable {
     actor<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): ActorHandle<State, Methods>;
     /**
      * Yields each stored actor of this kind once, in the order of the keys, with its state in the current version. It runs
-     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`, and
-     * those of a handle's `state`, which name the key. A loop that outlasts its snapshot continues in a newer one. After a key
-     * of over 256 bytes it throws `expired` instead.
+     * no step, and reads a page when the loop needs it. `timeoutMs` applies to each page. Throws the errors of `list`. A loop
+     * that outlasts its snapshot continues after its last key in a newer one.
+     *
+     * If a state does not fit, the loop first yields all other actors. It then throws the error of a handle's `state`, which
+     * names the first 20 such keys and counts the rest. A loop that ends early logs that text as a warning.
      *
      * @example
      * for await (const { id, state } of cluster.listActors(Counter)) console.log(id, state.count);
@@ -3379,6 +3381,13 @@ type ListRequest = Message<"hedgerow.v1.ListRequest"> & {
      * @generated from field: string page_token = 3;
      */
     pageToken: string;
+    /**
+     * If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice, but
+     * the pages are then of several moments, and have different cursors. Nodes before 0.9.0 ignore this field.
+     *
+     * @generated from field: optional bool renew_snapshot = 4;
+     */
+    renewSnapshot?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ListRequest.
@@ -8704,7 +8713,7 @@ declare const HedgerowService: GenService<{
      * Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
      * snapshot of the first page. Any node accepts the request for the next page.
      *
-     * - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+     * - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.List
      */

@@ -10,7 +10,7 @@ from shop import OldTill, Show, Till
 
 import hedgerow
 from hedgerow._actors.declaration import declaration_of
-from hedgerow._actors.listing import listed_actors
+from hedgerow._actors.listing import async_listed_actors, listed_actors
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 
 
@@ -41,14 +41,39 @@ def test_a_list_has_the_ids_and_migrated_states_in_order_and_names_a_misfit(
     assert asyncio.run(read()) == (expected, [Till(), None])
 
     with raises("no_handler", '"tills/a" has version 2'):
-        next(cluster.list_actors(OldTill))
+        list(cluster.list_actors(OldTill))
     cluster.put("tills/b", '{"revenue":"much"}')
     listed = cluster.list_actors(Till)
-    assert next(listed).id == "a"
+    assert [next(listed).id, next(listed).id] == ["a", "tills/z"]
     with raises("handler_failed", "'tills/b' cannot be read"):
         next(listed)
     with pytest.raises(TypeError, match="dict is no actor"):
         cluster.list_actors(dict)
+
+
+def test_a_list_names_twenty_unreadable_states_after_all_others_or_logs_them_if_it_ends_early(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    stored = [(f"{number:02}", "no JSON") for number in range(50)] + [("y", "{}"), ("z", "{}")]
+    page = pb.ListResponse(entries=[pb.Entry(key=f"shows/{id}", value=state) for id, state in stored])
+    named = 'unreadable states of "shows/00", .*"shows/19" and 30 more: '
+    ids: list[str] = []
+
+    async def read_page(request: pb.ListRequest) -> pb.ListResponse:
+        return page
+
+    async def read_async() -> None:
+        async for id, _ in async_listed_actors(declaration_of(Show), read_page):
+            ids.append(id)
+
+    with raises("handler_failed", named) as caught:
+        ids.extend(id for id, _ in listed_actors(declaration_of(Show), lambda _: page))
+    with raises("handler_failed", named):
+        asyncio.run(read_async())
+    assert (ids, caught.value.key, caplog.messages) == (["y", "z", "y", "z"], "shows/00", [])
+
+    assert next(listed_actors(declaration_of(Show), lambda _: page)).id == "y"
+    assert caplog.messages == [caught.value.message]
 
 
 @pytest.fixture
@@ -68,6 +93,7 @@ def test_a_list_reads_a_page_only_when_the_loop_needs_it(own_node: Node, ids: li
         assert len({request.body for request in proxy.requests}) == 1
         assert [id for id, _ in listed] == ids[1:]
         assert len({request.body for request in proxy.requests}) > 1
+        assert all(pb.ListRequest.from_binary(request.body).renew_snapshot for request in proxy.requests)
 
 
 def test_after_an_expired_snapshot_a_list_continues_unless_it_cannot_advance(own_node: Node, ids: list[str]) -> None:

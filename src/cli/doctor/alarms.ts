@@ -55,7 +55,8 @@ async function checkNamedAlarms(
   try {
     let pageToken = "";
     do {
-      const page = await client.list({ prefix: NAMED_ALARM_ROWS, limit: 1, pageToken }, CALL);
+      const request = { prefix: NAMED_ALARM_ROWS, limit: 1, pageToken, renewSnapshot: true };
+      const page = await client.list(request, CALL);
       if (page.entries.length > 0) return [failed("alarms", problem, "update that node")];
       pageToken = page.nextPageToken;
     } while (pageToken !== "");

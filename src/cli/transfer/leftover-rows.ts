@@ -38,7 +38,7 @@ export class LeftoverRows implements Disposable {
     using warned = new KeySpool();
     const prefix = root + this.#prefix.join("");
     try {
-      for await (const rows of listPages(this.client, prefix)) {
+      for await (const rows of listPages(this.client, prefix, { renewSnapshot: true })) {
         for (const { key, timestamp } of rows) {
           const state = this.#states.get(keyOfCompanionRow(key) ?? "");
           if (state === undefined || microsOf(timestamp) >= Number(state.value)) continue;

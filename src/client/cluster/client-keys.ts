@@ -12,6 +12,7 @@ import type {
 import { HedgerowError, usageError } from "../../errors.ts";
 import type * as api from "../../api/index.ts";
 import { checkEntryId, requireTtl } from "../../api/checks/keys.ts";
+import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/renews-snapshot.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import { entryFromWire, keyFromWire, resultFromWire } from "./from-wire.ts";
@@ -100,8 +101,9 @@ export class ClientKeys {
     return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
   }
 
-  async list(options: ListOptions = {}): Promise<ListPage> {
-    const page = await this.#client.list(pageRequest("list", options), callOf(options));
+  async list(options: ListOptions & SnapshotRenewal = {}): Promise<ListPage> {
+    const request = { ...pageRequest("list", options), renewSnapshot: options[RENEWS_SNAPSHOT] };
+    const page = await this.#client.list(request, callOf(options));
     const { entries, cursor, nextPageToken } = page;
     return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
   }

@@ -13,6 +13,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { OMITS_LARGE_VALUE } from "../../keys/read/page.ts";
+import { RENEWS_SNAPSHOT } from "../../portable/renews-snapshot.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";
@@ -82,16 +83,12 @@ export async function listKeys(
 /** Handles List. */
 export async function listEntries(
   node: HedgerowNode,
-  { prefix, limit, pageToken }: ListRequest,
+  { prefix, limit, pageToken, renewSnapshot }: ListRequest,
   { timeoutMs, signal }: ServedCall,
 ): Promise<MessageInitShape<typeof ListResponseSchema>> {
   const paging = limit === 0 ? { pageToken } : { pageToken, limit };
-  const { entries, cursor, nextPageToken } = await node.list({
-    prefix,
-    ...paging,
-    timeoutMs,
-    signal,
-  });
+  const options = { prefix, ...paging, timeoutMs, signal, [RENEWS_SNAPSHOT]: renewSnapshot };
+  const { entries, cursor, nextPageToken } = await node.list(options);
   return { entries: entries.map(entryToWire), cursor, nextPageToken: nextPageToken ?? "" };
 }
 

@@ -1,6 +1,8 @@
 import type { ListOptions, ListPage } from "../../api/keys.ts";
-import { type HedgerowError, usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
+import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/renews-snapshot.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
 import type { SnapshotPage, StoredEntry } from "../../store/ports.ts";
 import { entryBytes, fillPage } from "../../store/store-rules.ts";
 import {
@@ -45,17 +47,21 @@ interface SnapshotRead {
   readonly limit: number;
   /** The position after the previous part. null: starts a snapshot at the table's end. */
   readonly from: SnapshotCursor | null;
+  /** The key after which a new snapshot starts. Default: it starts at the first key. */
+  readonly startAfter?: string;
 }
 
 /** See HedgerowNode.list. */
 export async function readListPage(
   options: SnapshotOptions,
-  { prefix = "", limit = PAGE_SIZE.count, pageToken = "", ...call }: ListOptions,
+  given: ListOptions & SnapshotRenewal,
 ): Promise<ListPage> {
+  const { prefix = "", limit = PAGE_SIZE.count, pageToken = "", ...call } = given;
   checkPrefix(prefix);
   checkPageLimit("list", limit);
   const from = pageToken === "" ? null : parsePageToken(pageToken, prefix);
-  const { rows, cursor } = await readSnapshot(options, { what: "list", prefix, limit, from }, call);
+  const readPart = given[RENEWS_SNAPSHOT] === true ? readOrRenewSnapshot : readSnapshot;
+  const { rows, cursor } = await readPart(options, { what: "list", prefix, limit, from }, call);
   const at = cursor.at + (options.statePrefixes.touches(prefix) ? STATES_OFFSET : 0);
   return {
     entries: rows.map(entryOf),
@@ -81,6 +87,23 @@ export function readSnapshot(
   if (from === null) return readFirstPart(options, read, call);
   const at = from.at < STATES_OFFSET ? from.at : from.at - STATES_OFFSET;
   return readLaterPart(options, { ...read, from: { ...from, at } }, call);
+}
+
+/** Like `readSnapshot`, but replaces an expired snapshot by a new one, which starts after the same key. */
+async function readOrRenewSnapshot(
+  options: SnapshotOptions,
+  read: SnapshotRead,
+  call: CallOptions,
+): Promise<SnapshotPart> {
+  const { clock } = options.runtime;
+  const deadline = clock.now() + (call.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  try {
+    return await readSnapshot(options, read, call);
+  } catch (error) {
+    if (read.from === null || !HedgerowError.is(error, "expired")) throw error;
+    const renewed = { ...read, from: null, startAfter: read.from.snapshot.after };
+    return await readFirstPart(options, renewed, { ...call, timeoutMs: deadline - clock.now() });
+  }
 }
 
 /** A snapshot of one part takes a single read. */
@@ -148,7 +171,7 @@ function partOf({ entries, next, at }: SnapshotPage, startedAt: number): Snapsho
 /** Fills a page with the keys that users see. `mayHavePurges`: a purge may have followed the snapshot's moment. */
 async function readExistingKeys(
   { store, runtime, purgeDue }: SnapshotOptions,
-  { what, prefix, limit, from }: SnapshotRead,
+  { what, prefix, limit, from, startAfter }: SnapshotRead,
   call: CallOptions,
   mayHavePurges = false,
 ): Promise<SnapshotPage> {
@@ -157,7 +180,7 @@ async function readExistingKeys(
   const isListed = (row: StoredEntry) => !isDeleted(row) && !isHiddenFrom(prefix, row.key);
   let entries: StoredEntry[] = [];
   let at = from?.at ?? null;
-  let next = from?.snapshot.after ?? null;
+  let next = from?.snapshot.after ?? startAfter ?? null;
   for (let scanned = size.count; ; scanned += size.count) {
     const page = await store.newest(prefix, at, next, size, call);
     const listed = page.entries.filter(isListed);

@@ -1,7 +1,12 @@
 // The trimming under state prefixes, and what readers see of it.
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
-import type { ListPage } from "../../../src/api/keys.ts";
+import type { ListOptions, ListPage } from "../../../src/api/keys.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { actor, method } from "../../../src/portable/actor.ts";
+import { listActors } from "../../../src/portable/actor-list.ts";
+import { scan } from "../../../src/portable/key-scans.ts";
+import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { MINUTE_MS } from "./lifetime-kit.ts";
@@ -163,6 +168,42 @@ describe("a list", () => {
     const at = story.rows.find(({ key }) => key === "other/2")?.timestamp as number;
     const size = { count: 10, bytes: 1_000 };
     expect(story.value(story.log.newest("games/", at, "games/1", size)).entries).toEqual([]);
+  });
+
+  /** Lists 14 actors in pages of two. After each page all states change, and the snapshot expires. */
+  function listBesideWrites(passOn: (options: ListOptions) => ListOptions) {
+    const [leader, node] = start();
+    const methods = { skip: method(() => {}) };
+    const Game = actor({ prefix: "games/", initial: { round: 0 }, methods });
+    let pages = 0;
+    const list = (options: ListOptions = {}) => {
+      pages++;
+      return node.core.log.reader.list({ ...passOn(options), limit: 2 });
+    };
+    const cluster = { scan: (prefix: string, call?: CallOptions) => scan({ list }, prefix, call) };
+    const actors = listActors(cluster, silentLogger, Game);
+    const listed: string[] = [];
+    for (let round = 0; round < 7; round++) {
+      story.putGames(leader, 14, JSON.stringify({ round }));
+      story.pass(TRIMMED_MS);
+      for (const _ of [1, 2]) {
+        const { id, state } = story.value(actors.next()).value;
+        listed.push(`games/${id} ${state.round}`);
+      }
+    }
+    expect(story.value(actors.next()).done).toBe(true);
+    expect(listed).toEqual(Array.from({ length: 14 }, (_, i) => `${gameOf(i)} ${i >> 1}`));
+    return pages;
+  }
+
+  test("of actors that outlasts its snapshots returns each actor once, and reads each page once", () => {
+    expect(listBesideWrites((options) => options)).toBe(7);
+  });
+
+  test("of actors at a node that renews no snapshot starts again each time, and returns each actor once", () => {
+    const [fullPages, expiredPages] = [1 + 2 + 3 + 4 + 5 + 6 + 7, 6];
+    const pages = listBesideWrites(({ prefix, pageToken }) => ({ prefix, pageToken }));
+    expect(pages).toBe(fullPages + expiredPages);
   });
 });
 

@@ -11,17 +11,57 @@ const Counter = actor({
   methods: { add: method((counter) => ++counter.count) },
 });
 
-/** Each read takes the next of `pages`: the ids of its keys, or the end of the snapshot. */
-function listOver(pages: (string[] | "expired")[]) {
+/** The stored states of the ids with these beginnings do not fit. */
+const UNREADABLE = { bad: '{"count":"many"}', newer: '{"__hedgerow_version":2}' };
+
+/** Each read takes the next of `pages`: the ids of its keys, or the end of the snapshot at an older node. */
+function listOver(pages: (string[] | "expired")[], logger = silentLogger) {
+  const stateOf = (id: string) =>
+    Object.entries(UNREADABLE).find(([start]) => id.startsWith(start))?.[1] ?? "{}";
   const list = async () => {
     const page = pages.shift() ?? [];
     if (page === "expired") throw new HedgerowError("expired", "scripted");
-    const entries = page.map((id) => ({ key: `c/${id}`, value: "{}" }) as LogEntry);
+    const entries = page.map((id) => ({ key: `c/${id}`, value: stateOf(id) }) as LogEntry);
     return { entries, cursor: "", nextPageToken: pages.length > 0 ? "next" : null };
   };
   const cluster = { scan: (prefix: string) => scan({ list }, prefix) };
-  return listActors(cluster, silentLogger, Counter);
+  return listActors(cluster, logger, Counter);
 }
+
+/** The ids that a list yields, and its error. */
+async function outcomeOf(pages: (string[] | "expired")[]) {
+  const ids: string[] = [];
+  const error = await failureOf(Array.fromAsync(listOver(pages), ({ id }) => ids.push(id)));
+  return { ids, error: error as HedgerowError };
+}
+
+test("a list yields all readable actors, and then fails with each unreadable key once", async () => {
+  const { ids, error } = await outcomeOf([
+    ["a", "bad"],
+    "expired",
+    ["a", "bad", "c", "newer", "z"],
+  ]);
+  expect(ids).toEqual(["a", "c", "z"]);
+  expect(error).toMatchObject({ code: "handler_failed", key: "c/bad" });
+  expect(error.message).toMatch(/unreadable states of "c\/bad", "c\/newer": .*"c\/bad".*count/);
+  expect((await outcomeOf([["newer", "z"]])).error.code).toBe("no_handler");
+});
+
+test("a list of many unreadable states names twenty, and counts the others", async () => {
+  const { ids, error } = await outcomeOf([Array.from({ length: 500 }, (_, n) => `bad${n}`), ["z"]]);
+  expect(ids).toEqual(["z"]);
+  expect(error.message).toContain('"c/bad18", "c/bad19" and 480 more: ');
+});
+
+test("a loop that ends early logs the states that it has left out, and a complete one does not", async () => {
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };
+  await failureOf(Array.fromAsync(listOver([["bad", "c"]], logger)));
+  for await (const _ of listOver([["a", "bad"]], logger)) break;
+  expect(warnings).toEqual([]);
+  for await (const _ of listOver([["bad", "c", "d"]], logger)) break;
+  expect(warnings).toEqual([expect.stringContaining('unreadable states of "c/bad": ')]);
+});
 
 test("a list reads a page only when the loop needs it", async () => {
   const pages = [["1", "2"], ["3"]];

@@ -633,8 +633,11 @@ class Cluster:
         """Yields the id and state of each stored actor of a class once, in the order of the keys. It runs no step.
 
         It reads a page when the loop needs it, and `timeout` applies to each page. All pages are of one moment, but a
-        loop that takes over a minute may continue at a later one. After a key of over 256 bytes it raises `expired`
-        instead. A state that does not fit ends the loop with the error of `ActorHandle.state`, which names the key.
+        loop that takes over a minute may continue after its last key at a later one.
+
+        If a state does not fit, the loop first yields all other actors. It then raises the error of
+        `ActorHandle.state`, which names the first 20 such keys and counts the rest. A loop that ends early logs that
+        text as a warning.
 
         Example:
             for id, auction in cluster.list_actors(Auction):

@@ -98,7 +98,8 @@ class HedgerowError(Exception):
         self.current = current
         """For `conflict`: the key's newest version, or "" if the key is absent."""
         self.key = key
-        """For `conflict`: the key whose condition failed. For `forbidden`: the name that the token's scope lacks."""
+        """For `conflict`: the key whose condition failed. For `forbidden`: the name that the token's scope lacks.
+        For `list_actors`: the first key whose state is unreadable."""
         self.retry_delay = retry_delay
         """Minimum seconds before a repeated call can succeed."""
 

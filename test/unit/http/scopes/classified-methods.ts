@@ -3,7 +3,7 @@ import type { JsonObject } from "@bufbuild/protobuf";
 import type { ClientMethodName } from "../../../../src/rpc/client-services.ts";
 
 export type MethodName = ClientMethodName;
-export type Need = "read" | "write" | "read prefix" | "write prefix";
+export type Need = "read" | "write" | "call" | "read prefix" | "write prefix";
 
 export interface OpenMethod {
   /** The fields with names, by their path, and the right that each needs. */
@@ -43,7 +43,7 @@ const ITEMS = "add.id add.log add.prefix add.topic";
 export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   get: { names: { key: "read" }, others: "limit pageToken", request: (key) => ({ key }) },
   keys: byPrefix("limit pageToken"),
-  list: byPrefix("limit pageToken"),
+  list: byPrefix("limit pageToken renewSnapshot"),
   watchPrefix: byPrefix("cursor heartbeats timed"),
   watchLog: {
     names: { key: "read" },
@@ -72,9 +72,9 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   },
   delete: REMOVAL,
   purge: REMOVAL,
-  sendToOwner: { names: { key: "write" }, others: "data callers", request: (key) => ({ key }) },
+  sendToOwner: { names: { key: "call" }, others: "data callers", request: (key) => ({ key }) },
   sendToOwnerOnce: {
-    names: { key: "write" },
+    names: { key: "call" },
     others: "data callers id idTtl",
     request: (key) => ({ key, id: "call" }),
   },

@@ -1,16 +1,21 @@
 """Lists the actors of a class, one page at a time."""
 
+import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, Generic, NamedTuple
 
-from .._errors import ExpiredError
+from .._errors import ExpiredError, HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import logger
 from .._transport.pages import async_pages, pages
 from .declaration import ActorDeclaration
 from .decorators import Actor
 
 _MAX_RESUME_KEY_BYTES = 256
-"""Maximum bytes of a key after which a list can continue. PostgreSQL may sort longer keys by their hashes."""
+"""Maximum bytes of a key to continue after at an older node. PostgreSQL may sort longer keys by their hashes."""
+_MAX_NAMED_KEYS = 20
+"""Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones."""
 
 
 class ListedActor(NamedTuple, Generic[Actor]):
@@ -21,11 +26,48 @@ class ListedActor(NamedTuple, Generic[Actor]):
     state: Actor
 
 
+class _UnreadableStates:
+    """The states that one list has left out."""
+
+    def __init__(self) -> None:
+        self._first: HedgerowError | None = None
+        self._keys: list[str] = []
+        self._unnamed = 0
+
+    def add(self, key: str, error: HedgerowError) -> None:
+        self._first = self._first or error
+        if len(self._keys) < _MAX_NAMED_KEYS:
+            self._keys.append(key)
+        else:
+            self._unnamed += 1
+
+    @contextmanager
+    def reported(self) -> Iterator[None]:
+        """Raises the error that names the keys after a complete loop, and logs it if the loop ends early."""
+        try:
+            yield
+        except BaseException:
+            if self._first is not None:
+                logger.warning("%s", self._message(self._first))
+            raise
+        if self._first is not None:
+            raise HedgerowError(self._first.code, self._message(self._first), key=self._keys[0]) from self._first
+
+    def _message(self, first: HedgerowError) -> str:
+        named = ", ".join(json.dumps(key, ensure_ascii=False) for key in self._keys)
+        more = f" and {self._unnamed} more" if self._unnamed else ""
+        return f"the list has left out the unreadable states of {named}{more}: {first.message}"
+
+
 class _Listing:
-    """The position of one loop. A snapshot of states lasts only a minute, so a slow loop continues in a new one."""
+    """The position of one loop. A snapshot of states lasts only a minute, so a slow loop continues in a new one.
+
+    A node before 0.9.0 cannot do that, so the list then starts again and skips its keys.
+    """
 
     def __init__(self, actor: ActorDeclaration) -> None:
         self._actor = actor
+        self.unreadable = _UnreadableStates()
         self._last_key = actor.prefix
         """The key that equals the prefix is left out, since an id is never empty."""
         self._start_after = actor.prefix
@@ -37,39 +79,46 @@ class _Listing:
 
     def start_snapshot(self) -> pb.ListRequest:
         self._start_after = self._last_key
-        return pb.ListRequest(prefix=self._actor.prefix)
+        return pb.ListRequest(prefix=self._actor.prefix, renew_snapshot=True)
 
     def actors_of(self, page: pb.ListResponse) -> Iterator[ListedActor[Any]]:
         for entry in page.entries:
             if (key := entry.key) > self._start_after:
                 self._last_key = key
-                yield ListedActor(key.removeprefix(self._actor.prefix), self._actor.state_of(key, entry.value))
+                try:
+                    state = self._actor.state_of(key, entry.value)
+                except HedgerowError as error:
+                    self.unreadable.add(key, error)
+                else:
+                    yield ListedActor(key.removeprefix(self._actor.prefix), state)
 
 
 def listed_actors(
     actor: ActorDeclaration, read: Callable[[pb.ListRequest], pb.ListResponse]
 ) -> Iterator[ListedActor[Any]]:
     listing = _Listing(actor)
-    while True:
-        try:
-            for page in pages(listing.start_snapshot(), read):
-                yield from listing.actors_of(page)
-            return
-        except ExpiredError:
-            if not listing.can_continue:
-                raise
+    with listing.unreadable.reported():
+        while True:
+            try:
+                for page in pages(listing.start_snapshot(), read):
+                    yield from listing.actors_of(page)
+                return
+            except ExpiredError:
+                if not listing.can_continue:
+                    raise
 
 
 async def async_listed_actors(
     actor: ActorDeclaration, read: Callable[[pb.ListRequest], Awaitable[pb.ListResponse]]
 ) -> AsyncIterator[ListedActor[Any]]:
     listing = _Listing(actor)
-    while True:
-        try:
-            async for page in async_pages(listing.start_snapshot(), read):
-                for each in listing.actors_of(page):
-                    yield each
-            return
-        except ExpiredError:
-            if not listing.can_continue:
-                raise
+    with listing.unreadable.reported():
+        while True:
+            try:
+                async for page in async_pages(listing.start_snapshot(), read):
+                    for each in listing.actors_of(page):
+                        yield each
+                return
+            except ExpiredError:
+                if not listing.can_continue:
+                    raise

@@ -126,7 +126,7 @@ class HedgerowService(Protocol):
         Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
         snapshot of the first page. Any node accepts the request for the next page.
 
-        - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+        - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1839,7 +1839,7 @@ class HedgerowServiceClient(ConnectClient):
         Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
         snapshot of the first page. Any node accepts the request for the next page.
 
-        - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+        - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
         """
         return await self.execute_unary(
             request=request,
@@ -3710,7 +3710,7 @@ class HedgerowServiceSync(Protocol):
         Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
         snapshot of the first page. Any node accepts the request for the next page.
 
-        - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+        - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -5421,7 +5421,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages are from the
         snapshot of the first page. Any node accepts the request for the next page.
 
-        - `expired`: the versions of that snapshot may have been deleted. Start at the first page.
+        - `expired`: the versions of that snapshot may have been deleted. Start at the first page, or set `renew_snapshot`.
         """
         return self.execute_unary(
             request=request,

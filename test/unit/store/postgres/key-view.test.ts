@@ -73,7 +73,10 @@ describeWithPostgres("a view of keys", () => {
     await node.put("subs/1", "own");
     await node.put("subs/erased", "erased");
     await node.delete("subs/erased");
-    for (let i = 0; i < 20; i++) await node.put(`subs0${i}`, "common");
+    for (let i = 0; i < 20; i++) {
+      await node.put(`subs0${i}`, "common");
+      await node.put(`subs/gone${i}`, "").then(() => node.delete(`subs/gone${i}`));
+    }
     await node.put("other/secret", "secret");
     const [authority] = await owner(
       `SELECT key FROM hedgerow.logtable WHERE value LIKE '%PRIVATE KEY%'`,
@@ -96,7 +99,7 @@ describeWithPostgres("a view of keys", () => {
       expect(`${failure}`).toContain("permission denied for table");
     }
     const planFor = async (text: string) => {
-      const explain = `EXPLAIN (ANALYZE, TIMING OFF, SUMMARY OFF) SELECT FROM ${VIEW} WHERE state_text = '${text}'`;
+      const explain = `EXPLAIN (ANALYZE, TIMING OFF, SUMMARY OFF) SELECT FROM ${VIEW} WHERE state_text = '${text}' OR id = ''`;
       const lines = (await read(explain)).flatMap(Object.values);
       return lines
         .join("\n")

@@ -176,7 +176,7 @@ const STATE_TRIAL = inFolder(
 );
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
-const DELETED_ACTORS = "test/process/long/deleted-actors.test.ts";
+const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor}.test.ts";
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
@@ -437,6 +437,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     ],
     except: inFolder(
       "process/releases",
+      "actor-commands",
       "call-right",
       "export",
       "hanging-fetches",

@@ -47,12 +47,15 @@ export class LedgerOperators {
     scheduler.after(this.#prng.between(0, 2 * PAUSE_MS), () => this.operateUntil(untilMs));
   }
 
-  /** Call this when all alarms have had the time to fire. */
-  violationsOf(key: string, { operated }: Ledger): string[] {
+  /**
+   * Call this when all due alarms have had the time to fire. `ahead` has the names of the key's stored alarms that are not due:
+   * an operator whose clock has jumped sets them an hour ahead.
+   */
+  violationsOf(key: string, { operated }: Ledger, ahead: readonly string[]): string[] {
     return OPERATED_NAMES.flatMap((name) => {
       const { stayedSet, maybeSet, maybeCanceled } = this.#tallyOf(key, name);
-      const fired = operated[name] ?? 0;
-      const facts = `"${name}" of ${key} fired ${fired} times, and stayed set ${stayedSet} times`;
+      const fired = (operated[name] ?? 0) + Number(ahead.includes(name));
+      const facts = `"${name}" of ${key} has fired or will fire ${fired} times, and stayed set ${stayedSet} times`;
       if (fired > stayedSet + maybeSet) return [`49 doubled by an operator: ${facts}`];
       return fired < stayedSet - maybeCanceled ? [`49 lost by an operator: ${facts}`] : [];
     });

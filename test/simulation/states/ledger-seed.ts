@@ -1,6 +1,7 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import type { ListedAlarm } from "../../../src/states/alarms/listed-alarm.ts";
 import { SHARDS } from "../attach/grant-checker.ts";
 import { injectProcessFaults } from "../attach/process-faults.ts";
 import { RECOVERY_MS } from "../attach/progress-checker.ts";
@@ -76,7 +77,9 @@ export function runLedgerSeed(
     ...[...ledgers].flatMap(([key, ledger]) =>
       alarmViolations(key, ledger, story.storedNames(key)),
     ),
-    ...[...ledgers].flatMap(([key, ledger]) => operators?.violationsOf(key, ledger) ?? []),
+    ...[...ledgers].flatMap(
+      ([key, ledger]) => operators?.violationsOf(key, ledger, story.namesAhead(key)) ?? [],
+    ),
   ];
   const replied = calls.filter(({ replies }) => replies.length > 0);
   const settled = replied.filter(({ wasUnknown }) => wasUnknown).length;
@@ -173,9 +176,21 @@ class LedgerStory extends Story {
   }
 
   storedNames(key: string): string[] {
+    return this.#alarmsOf(key).map(({ name }) => name);
+  }
+
+  /** The names of the key's alarms whose first attempt is not yet due. */
+  namesAhead(key: string): string[] {
+    const now = this.#node.machine.wallMicros() / 1e3;
+    const ahead = this.#alarmsOf(key).filter(
+      ({ at, attempts }) => attempts === 0 && (at ?? 0) > now,
+    );
+    return ahead.map(({ name }) => name);
+  }
+
+  #alarmsOf(key: string): ListedAlarm[] {
     const query = { prefix: key, after: "", phases: [], limit: 0 };
-    const { alarms } = this.value((this.#node.core.alarms as Alarms).admin.list(query, {}));
-    return alarms.map(({ name }) => name);
+    return this.value((this.#node.core.alarms as Alarms).admin.list(query, {})).alarms;
   }
 
   get #node(): SimulatedNode {

@@ -7,7 +7,7 @@ import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
 import type { HedgerowClient, ProtocolClient } from "./api.ts";
-import { type Call, protocolClientOf } from "./protocol-client.ts";
+import { type ProtocolCall, protocolClientOf } from "./protocol-client.ts";
 import { Calls } from "./transport/calls.ts";
 import { reopenedWhenRefused } from "./transport/resumed-stream.ts";
 import { BATCH_METHODS } from "./transport/sharing/call-kinds.ts";
@@ -43,7 +43,7 @@ export function createClient(options: ClientOptions): ProtocolClient {
   const calls = new Calls(checkClientOptions(options), runtime);
   const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
   return protocolClientOf((method) => {
-    const call: Call | null = Reflect.get(client, method.localName) ?? null;
+    const call: ProtocolCall | null = Reflect.get(client, method.localName) ?? null;
     return call !== null && givesStream(method) ? leavable(call) : call;
   });
 }
@@ -53,7 +53,7 @@ function givesStream({ methodKind }: DescMethod): boolean {
 }
 
 /** Makes the call's streams end at `return`, also while they wait for a message. */
-function leavable(call: Call): Call {
+function leavable(call: ProtocolCall): ProtocolCall {
   return (request, options = {}) =>
     withLeaveSignal((left) =>
       untilLeft(left, options.signal, (signal) => call(request, { ...options, signal })),
@@ -68,7 +68,7 @@ export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): P
   return protocolClientOf(functions);
 }
 
-function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
+function functionOf(calls: Calls, clock: Clock, method: DescMethod): ProtocolCall {
   return (request, options) => {
     if (method === HedgerowService.method.get) return calls.get(request, options);
     if (method === HedgerowService.method.watchLog) return watchLog(calls, clock, request, options);
@@ -94,7 +94,7 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
 }
 
 /** Checks the arguments before the call. The promise or the stream reports invalid arguments like any other error. */
-function checked(checker: RequestChecker, method: DescMethod, call: Call) {
+function checked(checker: RequestChecker, method: DescMethod, call: ProtocolCall) {
   const { methodKind } = method;
   const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
   async function* checkedRequests(requests: AsyncIterable<unknown>) {
@@ -103,7 +103,7 @@ function checked(checker: RequestChecker, method: DescMethod, call: Call) {
       yield request;
     }
   }
-  return (given: Parameters<Call>[0], options: CallOptions = {}) => {
+  return (given: Parameters<ProtocolCall>[0], options: CallOptions = {}) => {
     try {
       checkHeaders(method, options);
       if (takesStream && Symbol.asyncIterator in Object(given))

@@ -4,9 +4,11 @@ import { CLIENT_SERVICES } from "../rpc/client-services.ts";
 import type { ProtocolClient } from "./api.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: the type of ProtocolClient says what each method takes and returns.
-export type Call = (request: any, options: CallOptions) => any;
+export type ProtocolCall = (request: any, options: CallOptions) => any;
 
 /** A client with the function that `callOf` returns for each method of the client API. null leaves the method out. */
-export function protocolClientOf(callOf: (method: DescMethod) => Call | null): ProtocolClient {
+export function protocolClientOf(
+  callOf: (method: DescMethod) => ProtocolCall | null,
+): ProtocolClient {
   return Object.assign({}, ...CLIENT_SERVICES.map((service) => makeAnyClient(service, callOf)));
 }

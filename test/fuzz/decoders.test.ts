@@ -20,6 +20,7 @@ const SYSTEM = "decodes data of the kernel";
 /** By file, folder, or beginning of both: the test, or the reason why the data cannot be invalid. */
 const TESTED_BY: Readonly<Record<string, string>> = {
   "attach/attachments.ts": "matches an id with one pattern, only to choose the error",
+  "cli/actor/set-alarm.ts": "flags.test.ts",
   "cli/argument-encoding.ts": SYSTEM,
   "cli/client.ts": "command-line.test.ts",
   "cli/dev/": "decodes data of nodes that `dev` started, and of its dashboard",

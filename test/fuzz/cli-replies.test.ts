@@ -1,6 +1,6 @@
 import { expect } from "bun:test";
 import type { DescMethod } from "@bufbuild/protobuf";
-import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { CLIENT_METHODS } from "../../src/rpc/client-services.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../src/rpc/envelopes.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import type { Prng } from "../simulation/world/prng.ts";
@@ -19,6 +19,9 @@ const PRINTING = [
   "send hello --key k",
   "owner key --explain",
   "broadcast hello",
+  "actor show key",
+  "actor retry-alarm key name",
+  "actor erase key",
   "members",
   "leader",
   "status",
@@ -48,7 +51,7 @@ test("any response is printed, or becomes one line on stderr", async () => {
       hostname: "127.0.0.1",
       fetch(request) {
         const name = new URL(request.url).pathname.split("/").at(-1);
-        const method = HedgerowService.methods.find((known) => known.name === name);
+        const method = Object.values(CLIENT_METHODS).find((known) => known.name === name);
         return method === undefined
           ? new Response("", { status: 404 })
           : hostileResponse(prng, method);

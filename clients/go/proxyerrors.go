@@ -15,7 +15,7 @@ var proxyStatuses = map[int]struct {
 	400: {ErrInvalidArgument, addressFix},
 	401: {ErrUnauthenticated, "send the credentials that the proxy requires"},
 	403: {ErrForbidden, "allow this client at the proxy"},
-	404: {ErrNotFound, "correct the address, or route /hedgerow.v1.HedgerowService/ to a node"},
+	404: {ErrNotFound, "correct the address, or route /hedgerow.v1.* to a node"},
 	413: {ErrTooLarge, "raise the proxy's limit for request bodies"},
 	429: {ErrOverloaded, "raise the proxy's rate limit, or try again later"},
 	502: {ErrOutcomeUnknown, "check that the nodes behind the proxy are running"},

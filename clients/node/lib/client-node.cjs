@@ -4255,7 +4255,7 @@ var MEANINGS = {
   400: ["invalid_argument", "see its log"],
   401: ["unauthenticated", "give the credentials that it asks for"],
   403: ["forbidden", "have it admit this client"],
-  404: ["not_found", "have it pass /hedgerow.v1.HedgerowService/ on to a node"],
+  404: ["not_found", "have it pass /hedgerow.v1.* on to a node"],
   413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
   429: ["overloaded", "raise its rate limit, or try again later"],
   502: ["outcome_unknown", "check that the nodes behind it run"],

@@ -26,7 +26,7 @@ _PROXY_ERRORS = {
     400: ("invalid_argument", "see the proxy's log"),
     401: ("unauthenticated", "send the credentials that the proxy requires"),
     403: ("forbidden", "allow this client at the proxy"),
-    404: ("not_found", "correct the address, or route /hedgerow.v1.HedgerowService/ to a node"),
+    404: ("not_found", "correct the address, or route /hedgerow.v1.* to a node"),
     413: ("too_large", "raise the proxy's limit for request bodies"),
     429: ("overloaded", "raise the proxy's rate limit, or try again later"),
     502: ("outcome_unknown", _NODES_FIX),

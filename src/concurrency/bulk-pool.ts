@@ -74,6 +74,10 @@ export class BulkPool {
     return this.#used < AHEAD_SHARE * this.options.limit() && this.#waiters.size === 0;
   }
 
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
   get isBelowLimit(): boolean {
     return this.#used < this.options.limit() || this.#used <= this.#stalledBytes;
   }

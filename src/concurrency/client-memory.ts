@@ -37,6 +37,8 @@ const BULK_SHARES = {
   beforeGrowth: 0.5,
   /** The batches of streams and spill stores while they arrive. */
   batches: 0.25,
+  /** The large messages of client streams, until their handlers have taken them. */
+  uploads: 0.25,
   /** Reserved and unread replies to unary calls. */
   replies: 0.4,
   /** All uses together, for a large request. */
@@ -79,6 +81,8 @@ export class ClientMemory {
   readonly handlers: StreamPools;
   /** The requests with batches of messages or records. */
   readonly batches: BulkPool;
+  /** The large messages of client streams. */
+  readonly uploads: BulkPool;
   /** Work that got `overloaded`. */
   refusals = 0;
   #limit: number;
@@ -103,6 +107,7 @@ export class ClientMemory {
     this.senders = { incoming: stage(), outgoing: stage() };
     this.handlers = { incoming: stage(), outgoing: stage() };
     this.batches = this.#newPool(BULK_SHARES.batches);
+    this.uploads = this.#newPool(BULK_SHARES.uploads);
   }
 
   /** Infinity without a container's limit. */
@@ -122,8 +127,8 @@ export class ClientMemory {
     this.#error = null;
     // Waiting work may fit now.
     this.release("responses", 0);
-    const { senders, handlers, batches } = this;
-    for (const pool of [...Object.values(senders), ...Object.values(handlers), batches])
+    const { senders, handlers, batches, uploads } = this;
+    for (const pool of [...Object.values(senders), ...Object.values(handlers), batches, uploads])
       pool.admitSoon();
   }
 

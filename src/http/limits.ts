@@ -21,3 +21,6 @@ export const DEFAULT_SHUTDOWN_DELAY_MS = 200;
 
 /** Maximum bytes that the kernel queues for a client that does not read. */
 export const MAX_SOCKET_BYTES = 64 * 1024;
+
+/** Bytes that the server of each listener buffers for a request that is not read, as measured on Bun 1.5. */
+export const SERVER_BUFFER_BYTES = { http: 1536 * 1024, grpc: 128 * 1024 } as const;

@@ -1,9 +1,14 @@
 import { HedgerowError } from "../errors.ts";
 
+/** Bytes up to which a request is too small for `BodyMeter.onBodyReceived`, which would cost it a promise. */
+export const SMALL_BODY_BYTES = 16 * 1024;
+
 /** Counts the memory of one request. */
 export interface BodyMeter {
   /** Counts the request with the length that is known so far. Throws `overloaded`, and then counts nothing. */
   countBody(length: number): void;
+  /** Called when a large body has arrived. */
+  onBodyReceived?(): void;
   /** Called at the end of the call. Idempotent. */
   release(): void;
 }
@@ -18,8 +23,10 @@ export function readBody(
   const declared = message.headers.get("content-length");
   if (!(Number(declared) <= maxBytes)) return refuse(message, what, maxBytes);
   const refusal = refusalOf(meter, Number(declared));
-  if (declared !== null && refusal === null) return message.bytes();
-  return readChunks(message, what, maxBytes, meter, refusal);
+  if (declared === null || refusal !== null)
+    return readChunks(message, what, maxBytes, meter, refusal);
+  if (meter === undefined || Number(declared) <= SMALL_BODY_BYTES) return message.bytes();
+  return message.bytes().finally(() => meter.onBodyReceived?.());
 }
 
 /**
@@ -45,6 +52,7 @@ async function readChunks(
     else chunks.length = 0;
   }
   if (refusal !== null) throw refusal;
+  meter?.onBodyReceived?.();
   return Buffer.concat(chunks);
 }
 
@@ -62,6 +70,6 @@ async function refuse(message: Request | Response, what: string, maxBytes: numbe
   throw tooLargeError(what, maxBytes);
 }
 
-function tooLargeError(what: string, maxBytes: number): HedgerowError {
+export function tooLargeError(what: string, maxBytes: number): HedgerowError {
   return new HedgerowError("too_large", `the ${what} is over ${maxBytes} bytes: shorten it`);
 }

@@ -33,28 +33,34 @@ export async function spillWrite(
   { signal }: HandlerContext,
 ): Promise<MessageInitShape<typeof SpillWriteResponseSchema>> {
   await using stack = new AsyncDisposableStack();
-  let open: { store: SpillStore; writer: SpillWriter; created: boolean } | null = null;
+  let open = null as { store: SpillStore; writer: SpillWriter; created: boolean } | null;
   let records = 0n;
-  try {
-    for await (const request of requests) {
-      if (open === null) {
-        refuseHandle(request.name, "give it to SpillAppend");
-        const { store, created } = openSpill(
-          storesOf(node, spill),
-          request.name,
-          limitsFromWire(request.limits),
-        );
-        open = { store, writer: stack.use(store.writer()), created };
-      } else if (request.name !== "" && request.name !== open.store.name) {
-        const message = `SpillWrite: this stream writes to ${open.store.name}: open a new stream for another store`;
-        throw new HedgerowError("invalid_argument", message);
-      }
-      for (const record of request.records) {
-        const taken = open.writer.append(record);
-        if (taken !== undefined) await taken;
-        records++;
-      }
+  const messages = requests[Symbol.asyncIterator]();
+  // A function of its own, since a suspended loop would keep the last message in memory until the next has arrived.
+  const appendNext = async (): Promise<boolean> => {
+    const { done, value: request } = await messages.next();
+    if (done === true) return false;
+    if (open === null) {
+      refuseHandle(request.name, "give it to SpillAppend");
+      const { store, created } = openSpill(
+        storesOf(node, spill),
+        request.name,
+        limitsFromWire(request.limits),
+      );
+      open = { store, writer: stack.use(store.writer()), created };
+    } else if (request.name !== "" && request.name !== open.store.name) {
+      const message = `SpillWrite: this stream writes to ${open.store.name}: open a new stream for another store`;
+      throw new HedgerowError("invalid_argument", message);
     }
+    for (const record of request.records) {
+      const taken = open.writer.append(record);
+      if (taken !== undefined) await taken;
+      records++;
+    }
+    return true;
+  };
+  try {
+    while (await appendNext());
     throwIfEnded(signal);
   } catch (error) {
     throw open === null ? error : withTaken(error, open.store.name, records);

@@ -18,8 +18,15 @@ export function chunksOf(body: ReadableStream<Uint8Array>, size: keyof typeof CH
   return new Chunks(readable, (error) => readable.destroy(error));
 }
 
+/** The body of a request, for one reader that awaits each step. */
+export interface ChunkSource {
+  next(): Promise<IteratorResult<Uint8Array, undefined>>;
+  /** Cancels the body. The reader gets the error after the chunks that have arrived. */
+  fail(error: unknown): void;
+}
+
 /** The chunks of a Node stream, without the objects that its own iterator creates for each chunk. */
-export class Chunks {
+export class Chunks implements ChunkSource {
   #wake: (() => void) | null = null;
   #ended = false;
   #failure: { readonly error: unknown } | null = null;
@@ -55,7 +62,6 @@ export class Chunks {
     }
   }
 
-  /** Cancels the stream. The reader gets the error after the chunks that have arrived. */
   fail(error: unknown): void {
     this.#failure ??= { error };
     this.#wake?.();

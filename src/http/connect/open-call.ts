@@ -3,12 +3,13 @@ import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import type { Chunks } from "./chunks.ts";
+import type { ChunkSource } from "./chunks.ts";
 import { fromConnectError, handlerError, toConnectError } from "../../rpc/errors.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { MessageWires } from "../../rpc/message-wire.ts";
 import { REPLY_RESERVATION, type ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { type Format, pathOf, refusedAtStopError } from "../../rpc/server.ts";
+import { SERVER_BUFFER_BYTES } from "../limits.ts";
 import type { ResumableStream } from "../memory/blocked-streams.ts";
 import type { CallMeters } from "../memory/call-meters.ts";
 import { StreamCodec } from "./stream-codec.ts";
@@ -52,7 +53,7 @@ interface ClientRequest extends MediaType {
   readonly spec: MethodImplSpec;
   readonly url: string;
   readonly headers: Headers;
-  readonly chunks: Chunks;
+  readonly chunks: ChunkSource;
   readonly caller: AbortSignal;
   /** Ends the call with the signal's reason. A unary call or a broadcast that has begun finishes. */
   readonly shutdown: AbortSignal;
@@ -69,10 +70,21 @@ interface ClientRequest extends MediaType {
  * (github.com/grpc/grpc, doc/PROTOCOL-HTTP2.md and PROTOCOL-WEB.md). Connect's own handlers need ten times as many steps per message.
  */
 export function openCall(request: ClientRequest, options: ClientCallOptions) {
-  const { spec, protocol, format, url, headers, chunks, caller, shutdown, reservation } = request;
+  const { spec, protocol, format, url, headers, caller, shutdown, reservation } = request;
   const { clock, logger, maxBytes, wires } = options;
   const { method } = spec;
   const budget = EventLoopBudget.ofStreams(clock);
+  const meter = options.meterOf?.(pathOf(method));
+  const abort = (error: HedgerowError): void => context.abort(toConnectError(error));
+  const upload =
+    spec.kind === "client_streaming" || spec.kind === "bidi_streaming"
+      ? meter?.openUpload({
+          chunks: request.chunks,
+          serverBufferBytes: SERVER_BUFFER_BYTES[protocol === "grpc" ? "grpc" : "http"],
+          abort,
+        })
+      : undefined;
+  const chunks = upload ?? request.chunks;
   let timeoutMs: number | undefined;
   try {
     checkEncoding(request);
@@ -80,9 +92,8 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
   } catch (error) {
     chunks.fail(error); // the handler gets the error instead of its request
   }
-  const meter = options.meterOf?.(pathOf(method));
   const endsByItself = spec.kind === "unary" || method === HedgerowService.method.broadcast;
-  const context = new CallContext({
+  const context: CallContext = new CallContext({
     meter,
     method,
     protocolName: protocol,
@@ -106,12 +117,14 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
     maxBytes,
     (data) => codec.read(data),
     budget,
-    meter,
+    upload === undefined ? meter : undefined,
+    upload,
   );
   const publicError = (error: unknown) => handlerError(error, method.name, logger);
   const { cut } = request;
   const onRequestReceived = (): void => {
     if (endsByItself) context.ignoreShutdown();
+    meter?.onBodyReceived();
     request.onRequestReceived?.();
   };
   const run = new CallRunner({
@@ -138,7 +151,6 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
       const sendCounted: typeof send = (bytes) => {
         const sent = send(bytes);
         if (sent === undefined || reservation !== undefined) return sent;
-        const abort = (error: HedgerowError): void => context.abort(toConnectError(error));
         meter?.countBlockedWrite(method, sent, bytes.length, { abort, cut });
         return sent;
       };

@@ -1,7 +1,8 @@
 import { ConnectError } from "@connectrpc/connect";
 import { trailerFlag } from "@connectrpc/connect/protocol-grpc-web";
 import { HedgerowError } from "../../errors.ts";
-import type { Chunks } from "./chunks.ts";
+import type { StreamUpload } from "../memory/stream-upload.ts";
+import type { ChunkSource } from "./chunks.ts";
 import { COMPRESSED_FLAG, END_OF_STREAM_FLAG, EnvelopeReader } from "../../rpc/envelopes.ts";
 import type { BodyMeter } from "../../rpc/read-body.ts";
 import type { EventLoopBudget } from "../../concurrency/event-loop-budget.ts";
@@ -13,12 +14,15 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
   #isOver = false;
 
   constructor(
-    private readonly chunks: Chunks,
+    private readonly chunks: ChunkSource,
     /** Maximum bytes of one message. */
     maxBytes: number,
     private readonly read: (data: Uint8Array) => T,
     private readonly budget: EventLoopBudget,
+    /** Counts a single request. */
     private readonly meter?: BodyMeter,
+    /** Counts a stream of requests. */
+    private readonly upload?: StreamUpload,
   ) {
     this.#reader = new EnvelopeReader(maxBytes);
   }
@@ -26,6 +30,7 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
   /** For one reader that awaits each step. */
   next(): Promise<IteratorResult<T, undefined>> {
     try {
+      this.upload?.releaseMessage();
       const value = this.#isOver ? null : this.#take();
       if (value !== null) {
         const nextTick = this.budget.waitIfSpent();
@@ -58,6 +63,8 @@ export class StreamRequests<T> implements AsyncIterableIterator<T, undefined, un
     try {
       this.meter?.countBody(this.#reader.unread);
       while (!this.#isOver) {
+        const reserved = this.upload?.reserveMessage(this.#reader.coming);
+        if (reserved !== undefined) await reserved;
         const { done, value: chunk } = await this.chunks.next();
         if (this.#isOver) break; // the reader has left
         if (done === true) {

@@ -5,9 +5,11 @@ import type { BodyMeter } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { isOpen } from "../access/access.ts";
+import { ArrivalMeter, type ArrivingBytes } from "./arrival-meter.ts";
 import { BatchMeter } from "./batch-meter.ts";
 import { BlockedStreams, type ResumableStream } from "./blocked-streams.ts";
 import { PageBudget, WatchMeter } from "./page-budget.ts";
+import { StreamUpload, type StreamUploadOptions, type UploadBacklog } from "./stream-upload.ts";
 
 const { method: methods } = HedgerowService;
 
@@ -20,7 +22,7 @@ const COPIES = 3;
 /** Requests above these bytes are bulk work, which leaves memory for smaller ones. */
 const LARGE_REQUEST_BYTES = 64 * 1024;
 
-/** Calls that keep a lease or free memory, and the operator's view. They pass a full node. See also `withWaitMemory`. */
+/** Calls that keep a lease or free memory, and the operator's view. They pass a full node. See also `withWaitMemory` and `ArrivalMeter`. */
 const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
   [
     methods.acquireLock,
@@ -71,41 +73,51 @@ export type CallMeters = (path: string) => CallMeter | undefined;
 
 /** Without a memory limit no call is counted, so calls then cost no further work. */
 export function callMeters(memory: ClientMemory, clock: Clock): CallMeters {
-  const blocked = new BlockedStreams(memory, clock);
-  return (path) => {
-    if (memory.limit === Infinity || ALWAYS_ADMITTED.has(path) || isOpen(path)) return undefined;
-    return new CallMeter(memory, blocked, path);
+  const shared = {
+    clock,
+    blocked: new BlockedStreams(memory, clock),
+    arriving: { claims: 0, medium: 0, large: 0 },
+    backlog: { bytes: 0 },
   };
+  return (path) => (memory.limit === Infinity ? undefined : new CallMeter(memory, shared, path));
+}
+
+/** The state that all meters of a node share. */
+interface SharedByMeters {
+  readonly clock: Clock;
+  readonly blocked: BlockedStreams;
+  readonly arriving: ArrivingBytes;
+  readonly backlog: UploadBacklog;
 }
 
 /** Counts the memory of one call or stream, until `release`. */
 export class CallMeter implements BodyMeter {
-  #state: "call" | "stream" | "bulk stream" | "released" = "call";
+  #state: "call" | "always admitted" | "stream" | "bulk stream" | "released" = "call";
   #requestBytes = 0;
   /** Counts the request in this meter's place. */
-  readonly #batch: BatchMeter | null;
-  /** For an open stream of messages or records. */
-  #bulk: { requestBytes: number; readonly leave: () => void } | null = null;
+  readonly #body: BodyMeter | null = null;
+  #upload: StreamUpload | null = null;
+  /** Ends the count of an open stream of messages or records. */
+  #leaveBulk: (() => void) | null = null;
 
   constructor(
     private readonly memory: ClientMemory,
-    private readonly blocked: BlockedStreams,
+    private readonly shared: SharedByMeters,
     private readonly path: string,
   ) {
-    this.#batch = WITH_BATCH.has(path) ? new BatchMeter(memory) : null;
+    if (WITH_BATCH.has(path)) {
+      this.#body = new BatchMeter(memory);
+    } else if (ALWAYS_ADMITTED.has(path) || isOpen(path)) {
+      this.#body = new ArrivalMeter(memory, shared.arriving, path);
+      this.#state = "always admitted";
+    }
   }
 
-  /** An open stream is not refused, since its earlier messages have had their effect. */
   countBody(length: number): void {
-    if (this.#batch !== null) {
-      this.#batch.countBody(length);
+    if (this.#body !== null) {
+      this.#body.countBody(length);
       return;
     }
-    if (this.#bulk !== null) {
-      this.memory.countBulk(COPIES * length - this.#bulk.requestBytes);
-      this.#bulk.requestBytes = COPIES * length;
-    }
-    if (this.#state === "stream") this.#setRequestBytes(COPIES * length);
     const bytes = CALL_BYTES + COPIES * length;
     if (this.#state !== "call" || bytes <= this.#requestBytes) return;
     this.#setRequestBytes(0); // a request is not refused for its own size
@@ -115,12 +127,23 @@ export class CallMeter implements BodyMeter {
     this.#setRequestBytes(bytes);
   }
 
+  onBodyReceived(): void {
+    this.#body?.onBodyReceived?.();
+  }
+
+  /** Counts a stream of requests, in place of `countBody`. */
+  openUpload(options: StreamUploadOptions): StreamUpload {
+    const { backlog, clock } = this.shared;
+    this.#upload = new StreamUpload(this.memory, backlog, clock, options);
+    return this.#upload;
+  }
+
   /** Counts the call as an open stream from now on. Throws `overloaded`. */
   openStream(): void {
     if (this.#state !== "call") return;
     this.#setRequestBytes(0);
     if (BULK_STREAMS.has(this.path)) {
-      this.#bulk = { requestBytes: 0, leave: this.memory.openStream(this.memory.senders) };
+      this.#leaveBulk = this.memory.openStream(this.memory.senders);
       this.#state = "bulk stream";
       return;
     }
@@ -141,24 +164,25 @@ export class CallMeter implements BodyMeter {
     length: number,
     stream: ResumableStream,
   ): void {
-    if (this.#bulk !== null) {
+    if (this.#state === "always admitted") return;
+    if (this.#state === "bulk stream") {
       const { incoming } = this.memory.senders;
       const release = (): void => incoming.change(-length);
       incoming.change(length);
       sent.then(release, release);
       return;
     }
-    this.blocked.add(sent, length, RESUMABLE.has(method) ? stream : null);
+    this.shared.blocked.add(sent, length, RESUMABLE.has(method) ? stream : null);
   }
 
   release(): void {
     if (this.#state === "stream") this.memory.release("streams", STREAM_BYTES);
     this.#state = "released";
-    this.#batch?.release();
-    this.memory.countBulk(-(this.#bulk?.requestBytes ?? 0));
-    this.#bulk?.leave();
-    this.#bulk = null;
-    this.#setRequestBytes(0);
+    this.#body?.release();
+    this.#upload?.release();
+    this.#leaveBulk?.();
+    this.#leaveBulk = null;
+    if (this.#requestBytes > 0) this.#setRequestBytes(0);
   }
 
   #setRequestBytes(bytes: number): void {

@@ -12,6 +12,8 @@ const ALARM_SHARE = 7 / 8;
 const FIRST_SLOT_SHARE = 15 / 16;
 /** A prefix holds at most this many slots for each free one, so it leaves some to the next. One prefix gets 192 of 224. */
 const HELD_PER_FREE = 6;
+/** Share of a prefix's slots that retries may take. First attempts keep the rest, however many alarms fail slowly. */
+const RETRY_SHARE = 3 / 4;
 /** Milliseconds after which a waiting attempt counts as blocked, and between its tries for a spare slot. */
 const BLOCKED_MS = 1_000;
 /** Milliseconds for which an attempt waits. Its stored alarm may be stale by then. The next notice or message waits again. */
@@ -21,6 +23,7 @@ export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarm
 
 interface Waiter {
   readonly prefix: string;
+  readonly isRetry: boolean;
   readonly turn: SlotTurn;
   readonly since: number;
   readonly end: (slot: Disposable | null) => void;
@@ -29,13 +32,15 @@ interface Waiter {
 /** Limits the alarm handlers that run on this node: by the limit of each prefix, and for all prefixes together. */
 export class AlarmSlots {
   readonly #heldByPrefix = new Map<string, number>();
+  /** The part of `#heldByPrefix` that retries hold. */
+  readonly #retriesByPrefix = new Map<string, number>();
   #held = 0;
   /** The spare slots in use, each as its depth and prefix. */
   readonly #spares = new Set<string>();
   /** By key, oldest first. */
   readonly #waiters = new Map<string, Waiter>();
-  /** Every second slot goes to an alarm for which a message waits. The others go to the oldest, so none starves. */
-  #prefersMessages = true;
+  /** Every second slot goes to an alarm for which a message waits, or else to a first attempt. The others go to the oldest, so none starves. */
+  #prefersUrgent = true;
 
   constructor(
     private readonly clock: Clock,
@@ -44,20 +49,28 @@ export class AlarmSlots {
   ) {}
 
   /** A slot, until it is disposed; null if none is free. */
-  tryTake(prefix: string): Disposable | null {
-    if (!this.hasFreeSlot(prefix)) return null;
-    this.#count(prefix, 1);
+  tryTake(prefix: string, isRetry = false): Disposable | null {
+    if (!this.hasFreeSlot(prefix, isRetry)) return null;
+    this.#count(prefix, isRetry, 1);
     return disposableOf(() => {
-      this.#count(prefix, -1);
+      this.#count(prefix, isRetry, -1);
       this.#admitWaiters();
     });
   }
 
-  hasFreeSlot(prefix: string): boolean {
+  hasFreeSlot(prefix: string, isRetry = false): boolean {
     const held = this.#heldByPrefix.get(prefix) ?? 0;
     const free = this.#sharedLimit(held === 0) - this.#held;
     const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
-    return held < Math.min(limit, HELD_PER_FREE * free);
+    if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
+    if (!isRetry) return true;
+    // The most slots that the prefix could hold beside the other prefixes.
+    const capacity = Math.min(
+      limit,
+      Math.ceil(((held + free) * HELD_PER_FREE) / (HELD_PER_FREE + 1)),
+    );
+    const retries = this.#retriesByPrefix.get(prefix) ?? 0;
+    return retries < Math.max(1, Math.floor(RETRY_SHARE * capacity));
   }
 
   /** The limit of all prefixes together. It is higher for a prefix's first slot, so a hung prefix cannot stop another. */
@@ -70,7 +83,7 @@ export class AlarmSlots {
   }
 
   /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved`. */
-  async wait(prefix: string, turn: SlotTurn): Promise<Disposable | null> {
+  async wait(prefix: string, turn: SlotTurn, isRetry: boolean): Promise<Disposable | null> {
     const { key, signal } = turn.owned;
     if (signal.aborted) throw keyMovedError(key);
     const { promise, resolve } = Promise.withResolvers<Disposable | null>();
@@ -80,10 +93,10 @@ export class AlarmSlots {
       unfollow();
       resolve(slot);
     };
-    const waiter = { prefix, turn, since: this.clock.now(), end };
+    const waiter = { prefix, isRetry, turn, since: this.clock.now(), end };
     const retry = () => {
       // A new process may have a higher limit.
-      const slot = this.tryTake(prefix) ?? this.#tryTakeSpare(waiter);
+      const slot = this.tryTake(prefix, isRetry) ?? this.#tryTakeSpare(waiter);
       if (slot !== null || this.clock.now() - waiter.since >= MAX_WAIT_MS) end(slot);
       else timer = this.clock.schedule(BLOCKED_MS, retry);
     };
@@ -117,23 +130,31 @@ export class AlarmSlots {
 
   #admitWaiters(): void {
     while (this.#waiters.size > 0) {
-      const ready = () => this.#waiters.values().filter(({ prefix }) => this.hasFreeSlot(prefix));
+      const ready = () =>
+        this.#waiters.values().filter(({ prefix, isRetry }) => this.hasFreeSlot(prefix, isRetry));
       const oldest = ready().next().value;
       if (oldest === undefined) return;
-      const awaited =
-        this.#prefersMessages && ready().find(({ turn }) => turn.waitingMessages() > 0);
-      const next = awaited || oldest;
-      this.#prefersMessages = !awaited;
-      next.end(this.tryTake(next.prefix));
+      const urgent =
+        this.#prefersUrgent &&
+        (ready().find(({ turn }) => turn.waitingMessages() > 0) ??
+          (oldest.isRetry && ready().find(({ isRetry }) => !isRetry)));
+      const next = urgent || oldest;
+      this.#prefersUrgent = !urgent;
+      next.end(this.tryTake(next.prefix, next.isRetry));
     }
   }
 
-  #count(prefix: string, change: 1 | -1): void {
-    const held = (this.#heldByPrefix.get(prefix) ?? 0) + change;
-    if (held === 0) this.#heldByPrefix.delete(prefix);
-    else this.#heldByPrefix.set(prefix, held);
+  #count(prefix: string, isRetry: boolean, change: 1 | -1): void {
+    addTo(this.#heldByPrefix, prefix, change);
+    if (isRetry) addTo(this.#retriesByPrefix, prefix, change);
     this.#held += change;
   }
+}
+
+function addTo(counts: Map<string, number>, prefix: string, change: number): void {
+  const count = (counts.get(prefix) ?? 0) + change;
+  if (count === 0) counts.delete(prefix);
+  else counts.set(prefix, count);
 }
 
 function disposableOf(release: () => void): Disposable {

@@ -33,6 +33,8 @@ export interface TrackedAlarm extends HeapEntry {
   readonly tally: AlarmTally;
   /** Whether the version says that an attempt has begun, and has no result. */
   readonly hasOpenAttempt: boolean;
+  /** Whether the alarm that is due first has had an attempt. */
+  readonly isRetry: boolean;
   /**
    * "sleeping": waits for its time. "due": the notifier has it. "paused": waits for a new version, or else for its next
    * notice. "unscheduled": it has failed, or is no longer tracked.
@@ -58,6 +60,7 @@ export function trackedAlarmOf(row: AlarmRow): TrackedAlarm {
     at,
     tally: tallyOf(row),
     hasOpenAttempt: alarms.some(([, { unended }]) => unended !== undefined),
+    isRetry: alarms.every(([, alarm]) => alarm.at !== at || alarm.attempts !== undefined),
     stage: "unscheduled",
     checkAt: at,
     index: 0,

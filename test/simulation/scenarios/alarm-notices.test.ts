@@ -155,6 +155,30 @@ test("an owner limits the handlers of one prefix, and still rings the alarms of 
   story.untilRung(keys, 18_000);
 });
 
+test("beside 1,000 alarms that fail slowly again and again, first attempts start within 2 s", () => {
+  const story = new AlarmStory({ nodes: 1 });
+  story.fails = (key) => key.startsWith("games/bad");
+  story.handlerMs = (key) => (story.fails(key) ? 5_000 : 0);
+  const failing = story.keys("games/bad", 1_000);
+  story.setAlarms(failing, 0);
+  story.untilRung(failing, 60_000); // until then nothing shows that they fail
+  story.pass(5_000);
+  const delays = story.keys("games/good", 8).map((key) => delayOf(story, key, 1_300));
+  expect(Math.max(...delays)).toBeLessThan(2_000);
+  story.rings.length = 0;
+  story.untilRung(failing, 120_000);
+});
+
+test("during a backlog of slow first attempts, a retry runs long before its end", () => {
+  const story = new AlarmStory({ nodes: 1 });
+  story.fails = (key) => key === "games/bad";
+  story.handlerMs = (key) => (story.fails(key) ? 0 : 5_000);
+  delayOf(story, "games/bad");
+  story.setAlarms(story.keys("games/slow", 1_000), 0);
+  story.rings.length = 0;
+  story.untilRung(["games/bad"], 12_000);
+});
+
 test("alarms without a handler wait with few notices, and ring when it is back", () => {
   const story = new AlarmStory();
   const owner = story.follower();

@@ -29,6 +29,8 @@ export class AlarmStory extends Story {
   readonly warnings: { readonly message: string; readonly fields: LogFields }[] = [];
   /** The milliseconds that a key's handler takes; null: its owner has no handler. */
   handlerMs: (key: string) => number | null = () => 0;
+  /** Whether a key's handler throws at its end. */
+  fails: (key: string) => boolean = () => false;
   #rows = 0;
 
   constructor(options: Partial<ClusterOptions> = {}) {
@@ -57,6 +59,7 @@ export class AlarmStory extends Story {
         rings.push({ key, owner, at: wallMs });
         const { machine } = cluster.nodes.find(({ address }) => address === owner) as SimulatedNode;
         await new Promise<void>((resolve) => machine.schedule(handlerMs(key) ?? 0, resolve));
+        if (story().fails(key)) throw new Error("the handler has failed");
         return { reply: new Uint8Array() };
       },
     };

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { StepRunner } from "../../../src/api/step-runner.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { AlarmSlots } from "../../../src/states/alarm-slots.ts";
+import { AlarmSlots, type SlotTurn } from "../../../src/states/alarm-slots.ts";
 
 const SEVERAL = () => ["a/", "b/"];
 
@@ -43,4 +43,39 @@ test("with any number of handlers above one, a hung prefix leaves a slot to anot
       true,
     ]);
   }
+});
+
+test.each([
+  [256, undefined, 144, 48],
+  [12, undefined, 6, 3],
+  [256, 2, 1, 1],
+  [256, 1, 1, 0],
+])(
+  "of %d handlers and a prefix's limit of %p, retries take %d slots, and leave %d to first attempts",
+  (handlers, limit, retries, firsts) => {
+    const runner = {
+      maxConcurrentSteps: handlers,
+      maxConcurrentAlarms: (_) => limit,
+    } as StepRunner;
+    const slots = new AlarmSlots(systemRuntime().clock, runner, SEVERAL);
+    const takeAll = (isRetry: boolean) =>
+      Array.from({ length: 300 }, () => slots.tryTake("a/", isRetry)).filter(Boolean).length;
+    expect([takeAll(true), takeAll(false)]).toEqual([retries, firsts]);
+  },
+);
+
+test("with a single slot, waiting first attempts and older retries take turns", async () => {
+  const runner = { maxConcurrentAlarms: (_) => 1 } as StepRunner;
+  const slots = new AlarmSlots(systemRuntime().clock, runner, SEVERAL);
+  const held = slots.tryTake("a/");
+  const order: string[] = [];
+  const waits = ["retry 1", "retry 2", "first 1", "first 2"].map(async (key) => {
+    const owned = { key, signal: new AbortController().signal };
+    const turn = { owned, waitingMessages: () => 0, waitingAlarmDepth: () => 0 } as SlotTurn;
+    using _ = await slots.wait("a/", turn, key.startsWith("retry"));
+    order.push(key);
+  });
+  held?.[Symbol.dispose]();
+  await Promise.all(waits);
+  expect(order).toEqual(["first 1", "retry 1", "first 2", "retry 2"]);
 });

@@ -88,11 +88,12 @@ export class CallLimiter {
   readonly #deadlines: Deadlines;
   readonly #budget: EventLoopBudget;
 
-  /** When `shutdown` aborts, waiting calls fail with `stopped`. */
+  /** When `shutdown` aborts, waiting calls fail with `stopped`. Call `startWaiting` when `mayStart` may have become true. */
   constructor(
     private readonly clock: Clock,
     shutdown: AbortSignal,
     private readonly bounds: CallBounds = CALL_BOUNDS,
+    private readonly mayStart?: () => boolean,
   ) {
     this.#deadlines = new Deadlines(clock);
     this.#budget = EventLoopBudget.ofCalls(clock);
@@ -118,6 +119,14 @@ export class CallLimiter {
       this.#push(operation, { bytes, run: bind(work), resolve, reject });
       void this.#startNext();
     }) as Promise<T>;
+  }
+
+  get hasWaiting(): boolean {
+    return this.#waiting > 0;
+  }
+
+  startWaiting(): void {
+    void this.#startNext();
   }
 
   /** Whether a new call can skip the queue. */
@@ -212,6 +221,7 @@ export class CallLimiter {
 
   /** Whether one more call is within the limits. A large call may run alone. */
   #fits(bytes: number): boolean {
+    if (this.mayStart?.() === false) return false;
     if (this.#running === 0) return true;
     const { running, runningBytes } = this.bounds;
     return this.#running < running && this.#runningBytes + bytes <= runningBytes;

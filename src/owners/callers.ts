@@ -56,6 +56,12 @@ export async function currentCallers(): Promise<readonly Caller[]> {
   return callersWith(current, await isAwaitedBy(runAsCaller.name));
 }
 
+/** Number of the handlers that led to the running handler's message; 0 outside of handlers. */
+export function currentDepth(): number {
+  const { current } = running;
+  return current === undefined || "passedOn" in current ? 0 : current.message.callers.length;
+}
+
 /** The value of CALLERS_HEADER for the service that does the running handler's work; undefined outside of handlers. */
 export function currentCallersHeader(): string | undefined {
   const { current } = running;

@@ -1,12 +1,13 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
-import type { StepRunner } from "../api/step-runner.ts";
+import type { StepRequest, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError, isRejected, Rejected } from "../errors.ts";
+import { REPLY_MARGIN } from "../messaging/handler-runner.ts";
 import { RelayError } from "../messaging/relay-error.ts";
-import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
+import { MAX_ERROR_CHARACTERS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
-import { CALLERS_HEADER, currentCallersHeader } from "../owners/callers.ts";
+import { CALLERS_HEADER, currentCallersHeader, currentDepth } from "../owners/callers.ts";
 import type { Logger } from "../observe/logger.ts";
 import { readBody } from "../rpc/read-body.ts";
 import { errorFromFetch, isRefusedConnection } from "../rpc/errors.ts";
@@ -16,7 +17,7 @@ import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { stepOutcomeOf, stepRequestJson } from "./step-json.ts";
 import { sign, SIGNATURE_HEADER } from "./signature.ts";
-import { CallLimiter } from "../concurrency/call-limiter.ts";
+import { type RequestKind, RequestShares } from "./request-shares.ts";
 
 export interface CallbackOptions {
   readonly kind: "send" | "broadcast" | "key";
@@ -29,6 +30,8 @@ export interface CallbackOptions {
   readonly logger: Logger;
   /** Maximum concurrent requests. */
   readonly concurrency: number;
+  /** The cluster's state prefixes, which share the requests. Default: none. */
+  readonly statePrefixes?: (() => readonly string[]) | undefined;
   /** Milliseconds for which a request stays open after its signal has aborted. */
   readonly graceMs: number;
   /** Maximum bytes of a reply. Default 4 MiB. */
@@ -71,7 +74,7 @@ export const WARN_EVERY_MS = 30_000;
 /** Sends messages of one kind to a service, as POST requests. */
 export class Callback {
   readonly #session: Bun.FetchSession;
-  readonly #calls: CallLimiter;
+  readonly #requests: RequestShares;
   readonly #closed = new AbortController();
   /** The service's name in errors. */
   readonly #service: string;
@@ -87,10 +90,8 @@ export class Callback {
     if (url.search === "") url.search = ""; // drops a lone "?", which would be sent but is missing in pathname and search
     this.#url = url;
     this.#service = `the service at ${url.origin}${url.pathname}`;
-    this.#calls = new CallLimiter(options.runtime.clock, new AbortController().signal, {
-      ...SERVICE_BOUNDS,
-      running: options.concurrency,
-    });
+    const { runtime, concurrency, statePrefixes = () => [] } = options;
+    this.#requests = new RequestShares(runtime.clock, concurrency, statePrefixes);
     this.#session = new Bun.FetchSession({
       ...(isLoopbackUrl(url) && { proxy: false }),
       keepAlive: { idleTimeout: MAX_IDLE_MS / 1_000, maxIdleSockets: options.concurrency },
@@ -108,12 +109,10 @@ export class Callback {
   readonly runStep: StepRunner["run"] = async (request, context) => {
     const kind = request.data === null ? "alarm" : "step";
     const body = stepRequestJson(context.key, request);
-    const response = await this.#call(kind, body, context, request.timeMs).catch(
-      (error: unknown) => {
-        const isRelayed = HedgerowError.is(error, "unavailable", "overloaded", "outcome_unknown");
-        throw isRelayed ? new RelayError(error) : error;
-      },
-    );
+    const response = await this.#call(kind, body, context, request).catch((error: unknown) => {
+      const isRelayed = HedgerowError.is(error, "unavailable", "overloaded", "outcome_unknown");
+      throw isRelayed ? new RelayError(error) : error;
+    });
     return this.#warnIfThrows(() => stepOutcomeOf(response, request.state));
   };
 
@@ -121,28 +120,42 @@ export class Callback {
     kind: Delivery["kind"],
     data: Uint8Array,
     context: Context,
-    stepTimeMs?: number,
+    step?: Pick<StepRequest, "prefix" | "timeMs">,
   ): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
     const deadline = clock.now() + context.timeoutMs;
     const callers = context.key === undefined ? undefined : currentCallersHeader();
-    // Has no deadline: the limiter's own error would reach the sender as `handler_failed` instead of `timeout`.
-    using operation = new Operation(clock, "service", { signal: context.signal }, Infinity);
+    const depth = context.key === undefined ? 0 : currentDepth();
+    const queue: RequestKind = {
+      prefix: step?.prefix ?? "",
+      depth: kind === "alarm" ? kind : depth,
+    };
+    // A waiting message fails shortly before its timeout, so its sender gets the cause.
+    const waitMs = kind === "alarm" ? Infinity : context.timeoutMs;
+    using operation = new Operation(clock, "service", { signal: context.signal }, waitMs);
     const problem = () =>
-      `${this.options.concurrency} requests are open already: raise --callback-concurrency`;
+      `${this.#requests.describeWait(queue)}: end the handlers that hang, or raise --callback-concurrency`;
     let hasStarted = false;
     try {
-      return await this.#calls.run(operation, data.length, () => {
+      return await this.#requests.run(queue, operation, data.length, () => {
         // Its handler would be charged for the time in the queue.
         if (kind === "alarm" && deadline - clock.now() < context.timeoutMs / 2)
           throw new HedgerowError("overloaded", problem());
         hasStarted = true;
-        return this.#deliver({ kind, data, context, deadline, callers, stepTimeMs });
+        return this.#deliver({ kind, data, context, deadline, callers, stepTimeMs: step?.timeMs });
       });
     } catch (error) {
       if (hasStarted) throw error;
       this.#warn(problem());
-      throw kind === "alarm" ? new HedgerowError("overloaded", problem()) : error;
+      if (kind === "alarm") throw new HedgerowError("overloaded", problem());
+      const restMs = operation.remainingMs();
+      const hasWaited = HedgerowError.is(error, "overloaded") && restMs < waitMs / 2;
+      if (!hasWaited) throw error;
+      // The delay keeps the sender from another attempt, which would end in a timeout.
+      const retryDelayMs = Math.ceil(restMs) + REPLY_MARGIN.maxMs;
+      throw new RelayError(
+        new HedgerowError("unavailable", `not started, ${problem()}`, { retryDelayMs }),
+      );
     }
   }
 

@@ -22,7 +22,7 @@ const CONCURRENCY = { send: 12, broadcast: 12, key: SERVICE_BOUNDS.running } as 
 
 export interface CallbacksOptions extends Pick<
   CallbackOptions,
-  "nodeHeaders" | "graceMs" | "maxReplyBytes" | "runtime" | "logger"
+  "nodeHeaders" | "statePrefixes" | "graceMs" | "maxReplyBytes" | "runtime" | "logger"
 > {
   /** null: the service does not get messages of this kind. */
   readonly onSend: URL | null;
@@ -75,6 +75,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
       kind,
       url,
       concurrency: concurrency[kind],
+      statePrefixes: kind === "key" ? options.statePrefixes : undefined,
       keys: () => keys?.current() ?? [],
     });
     callbacks.push(callback);

@@ -4,7 +4,7 @@ import { HedgerowError, usageError } from "../../errors.ts";
 import { ClientListeners, type DevelopmentRoutes } from "../../http/client-listeners.ts";
 import { FLAG_NAMES } from "../../http/setting-names.ts";
 import type { HedgerowNode } from "../../api/node.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts, Core } from "../../node/core.ts";
 import { optionsOf } from "../../node/options/settings.ts";
 import { startLog } from "../../node/start-log.ts";
 import { boundedWrite, createLogger } from "../../observe/format.ts";
@@ -129,7 +129,12 @@ async function serve(
   warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
   const createAttachServer = await loadAttachServer(config, attachMode);
-  const sidecar = await openSidecar(config, started.promise, { runtime: context.runtime, logger });
+  let statePrefixes: Core["statePrefixes"] = null;
+  const sidecar = await openSidecar(config, started.promise, {
+    runtime: context.runtime,
+    logger,
+    statePrefixes: () => statePrefixes?.all() ?? [],
+  });
   closing.defer(() => sidecar.close());
   const host = hostname();
   let address = config.peerAddr;
@@ -162,6 +167,7 @@ async function serve(
     throw withPeerFlag(error, config.peerAddr);
   });
   address = node.address;
+  statePrefixes = node.core.statePrefixes;
   started.resolve(node);
   closing.defer(() => node.stop());
 

@@ -2,11 +2,9 @@ import { usageError } from "../../errors.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
 import { passiveError } from "../../node/passive.ts";
-import type { Logger } from "../../observe/logger.ts";
 import { alarmPoliciesOf } from "../../portable/alarm-policies.ts";
-import type { Runtime } from "../../runtime/runtime.ts";
 import { fetchLimit } from "../../runtime/system.ts";
-import type { Callbacks } from "../../sidecar/callbacks.ts";
+import type { Callbacks, CallbacksOptions } from "../../sidecar/callbacks.ts";
 import { flagName } from "../flag.ts";
 import { DEFAULT_CALLBACK_GRACE_MS, type ServeConfig } from "../flags.ts";
 import { haveKeysOwners } from "./implied-flags.ts";
@@ -18,7 +16,11 @@ import { haveKeysOwners } from "./implied-flags.ts";
 export async function openSidecar(
   config: ServeConfig,
   node: Promise<HedgerowNode>,
-  { runtime, logger }: { readonly runtime: Runtime; readonly logger: Logger },
+  {
+    runtime,
+    logger,
+    statePrefixes,
+  }: Pick<CallbacksOptions, "runtime" | "logger" | "statePrefixes">,
 ): Promise<Callbacks> {
   const {
     onSend,
@@ -69,6 +71,7 @@ export async function openSidecar(
     keyFile,
     keyLines,
     nodeHeaders,
+    statePrefixes,
     runtime,
     logger,
     concurrency,

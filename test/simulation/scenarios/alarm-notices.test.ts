@@ -1,4 +1,5 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
 import { AlarmService, type RingAlarmsRequest } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { unknownMethodError } from "../../../src/rpc/errors.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
@@ -177,6 +178,16 @@ test("during a backlog of slow first attempts, a retry runs long before its end"
   story.setAlarms(story.keys("games/slow", 1_000), 0);
   story.rings.length = 0;
   story.untilRung(["games/bad"], 12_000);
+});
+
+test("more hanging messages of one prefix than a node sends at once delay no message of another", () => {
+  const story = new AlarmStory({ nodes: 1 });
+  story.handlerMs = (key) => (key.startsWith("games/") ? HOUR_MS : 0);
+  const send = (key: string) =>
+    story.leader.core.owners.messages.send(key, "x", { timeoutMs: HOUR_MS });
+  const keys = story.keys("games/", CALL_BOUNDS.running + 1);
+  for (const key of [...keys, "orders/1"]) send(key).catch(() => {}); // they outlast the story
+  story.untilRung(["orders/1"], 2_000);
 });
 
 test("alarms without a handler wait with few notices, and ring when it is back", () => {

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import { Operation } from "../../../src/runtime/operation.ts";
 import { WARN_EVERY_MS } from "../../../src/sidecar/callback.ts";
 import { sign } from "../../../src/sidecar/signature.ts";
 import { freePort } from "../../kit/ports.ts";
@@ -226,14 +225,15 @@ test("the number of waiting messages is limited; a wait ends with its sender, an
   await Promise.all([...twelve, ...sixteen]);
 });
 
-test("a message that waits until its deadline ends with its sender's timeout", async () => {
+test("a message that waits until shortly before its deadline fails with the cause", async () => {
   const release = Promise.withResolvers<void>();
   const { handle } = callback(service(() => release.promise.then(() => new Response())));
   const running = Array.from({ length: 12 }, () => handle(bytes("x"), context()));
-  using sender = new Operation(runtime.clock, "send", {}, 100);
-  const { signal, timeoutMs } = sender;
-  const waiting = handle(bytes("x"), context({ signal, timeoutMs }));
-  await expect(waiting).rejects.toMatchObject({ code: "timeout" });
+  const waiting = handle(bytes("x"), context({ timeoutMs: 100 }));
+  const message = expect.stringContaining(
+    "not started, 12 requests to the service are open already",
+  );
+  await expect(waiting).rejects.toMatchObject({ error: { code: "unavailable", message } });
   release.resolve();
   await Promise.all(running);
 });

@@ -6144,6 +6144,7 @@ class QueuedCall {
 class CallLimiter {
   clock;
   bounds;
+  mayStart;
   #running = 0;
   #runningBytes = 0;
   #waiting = 0;
@@ -6153,9 +6154,10 @@ class CallLimiter {
   #isStarting = false;
   #deadlines;
   #budget;
-  constructor(clock, shutdown, bounds = CALL_BOUNDS) {
+  constructor(clock, shutdown, bounds = CALL_BOUNDS, mayStart) {
     this.clock = clock;
     this.bounds = bounds;
+    this.mayStart = mayStart;
     this.#deadlines = new Deadlines(clock);
     this.#budget = EventLoopBudget.ofCalls(clock);
     onAbort(shutdown, () => {
@@ -6172,6 +6174,12 @@ class CallLimiter {
       this.#push(operation, { bytes, run: bind(work), resolve, reject });
       this.#startNext();
     });
+  }
+  get hasWaiting() {
+    return this.#waiting > 0;
+  }
+  startWaiting() {
+    this.#startNext();
   }
   #mayStartNow(bytes) {
     const isFirst = this.#waiting === 0 && !this.#isStarting;
@@ -6256,6 +6264,8 @@ class CallLimiter {
     return this.#first !== null && this.#fits(this.#first.work.bytes) ? this.#first : null;
   }
   #fits(bytes) {
+    if (this.mayStart?.() === false)
+      return false;
     if (this.#running === 0)
       return true;
     const { running, runningBytes } = this.bounds;

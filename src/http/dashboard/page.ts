@@ -114,7 +114,10 @@ const KEYS = `
   <p class="placeholder">Choose a key to see its value and versions.</p>
   <section class="details" aria-label="Selected key">
     <a id="all-keys" class="back" href="#/keys">All keys</a>
-    <div class="title"><h2 id="key" tabindex="-1"></h2><span id="key-actions" class="tools"></span></div>
+    <div class="title">
+      <h2 id="key" tabindex="-1"></h2><span id="actor-badge" class="badge" hidden>actor</span>
+      <span id="key-actions" class="tools"></span>
+    </div>
     <p id="key-error" class="reason bad" role="status"></p>
     <div id="key-facts"></div>
     <div id="value"></div>
@@ -127,8 +130,10 @@ const KEYS = `
         <button id="discard" type="button">Discard</button>
       </div>
     </form>
+    <div id="actor-alarms"></div>
     <div id="history">
       <h3>Versions</h3>
+      <p id="history-note" class="note"></p>
       <ol id="versions"></ol>
       <button id="more-versions" type="button" hidden>Older versions</button>
     </div>

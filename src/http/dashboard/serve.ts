@@ -1,7 +1,11 @@
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import type { ClientTokens } from "../access/access.ts";
 import * as actions from "./browser/actions.ts" with { type: "text" };
+import * as actorActions from "./browser/actor-actions.ts" with { type: "text" };
+import * as actor from "./browser/actor.ts" with { type: "text" };
+import * as alarmActions from "./browser/alarm-actions.ts" with { type: "text" };
 import * as alarmCounts from "./browser/alarm-counts.ts" with { type: "text" };
+import * as alarmForm from "./browser/alarm-form.ts" with { type: "text" };
 import * as alarms from "./browser/alarms.ts" with { type: "text" };
 import * as api from "./browser/api.ts" with { type: "text" };
 import * as attention from "./browser/attention.ts" with { type: "text" };
@@ -42,7 +46,11 @@ const HEADERS = {
 const transpiler = new Bun.Transpiler({ loader: "ts", target: "browser" });
 const scripts = {
   actions,
+  actor,
+  "actor-actions": actorActions,
+  "alarm-actions": alarmActions,
   "alarm-counts": alarmCounts,
+  "alarm-form": alarmForm,
   alarms,
   api,
   attention,

@@ -150,7 +150,20 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 #alarms-view .title { flex-wrap: wrap; }
 .alarms li { padding: 8px 0; border-top: 1px solid var(--line); }
 .alarm-error { margin: 6px 0 2px; font: var(--mono); }
-#key-facts .alarm-error { margin: 0 0 12px; }
+.alarm-name { margin-right: 12px; }
+
+/* Actors */
+#actor-badge { margin-right: auto; }
+#actor-alarms > .title { margin: 20px 0 6px; }
+#actor-alarms h3 { margin: 0; }
+#actor-alarms li > .title { flex-wrap: wrap; }
+#history-note:not(:empty) { margin-bottom: 8px; }
+#confirm-details > * + * { margin-top: 10px; }
+dialog .alarms { border-bottom: 1px solid var(--line); }
+dialog .choice { display: flex; align-items: center; gap: 8px; color: inherit; }
+.choice input { width: 18px; min-height: 24px; margin: 0; accent-color: var(--accent); }
+dialog .alarm-form .tools { margin: 0 0 6px; }
+#confirm-details > label + input { margin-top: 0; }
 
 /* Keys */
 #keys ul { margin-left: 14px; padding-left: 4px; border-left: 1px solid var(--line); }
@@ -170,7 +183,7 @@ ins { background: var(--good-tint); color: var(--good); }
 del { background: var(--bad-tint); color: var(--bad); }
 #versions li { padding: 8px 0 12px; border-top: 1px solid var(--line); }
 #versions .title { min-height: 32px; margin-bottom: 6px; }
-#versions button, .holder button { min-height: 30px; padding: 2px 10px; font-size: 13px; }
+#versions button, #actor-alarms button, .holder button { min-height: 30px; padding: 2px 10px; font-size: 13px; }
 
 /* Locks */
 #locks-view { align-items: start; }

@@ -47,10 +47,10 @@ testInBrowser(
     expect(await violations(page)).toEqual([]);
 
     await page.getByRole("link", { name: "orders/1" }).click();
-    await shown(page, "#key-facts", `Alarmfailed · 10 attempts`);
-    await shown(page, "#key-facts", DECLINED);
+    await shown(page, "#actor-alarms", `unnamedfailed · 10 attempts`);
+    await shown(page, "#actor-alarms", DECLINED);
     await page.goto(`${shop.url}/#/keys?key=orders/2`);
-    await shown(page, "#key-facts", /Alarmpending · due .*\(in /);
+    await shown(page, "#actor-alarms", /unnamedpending · due .*\(in /);
 
     shop.repair();
     await page.locator("#alarms-tab").click();
@@ -61,7 +61,7 @@ testInBrowser(
     await shown(page, "#alarm-prefixes section", "No alarm is late or failed.");
     await shown(page, "#alarms-count", "1");
     await page.goto(`${shop.url}/#/keys?key=orders/1`);
-    await shown(page, "#key-facts", "Alarmnone");
+    await shown(page, "#actor-alarms", "No alarm is set.");
     expect(problems).toEqual([]);
   },
 );

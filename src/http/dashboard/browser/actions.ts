@@ -19,6 +19,8 @@ export interface PageAction {
   readonly details: readonly Child[];
   /** Label of the button that confirms. */
   readonly verb: string;
+  /** Label of the button that closes the dialog. Default: Cancel. */
+  readonly dismissal?: string;
   readonly isDestructive?: boolean;
   /** Makes the change. Returns the notice for the user. */
   perform(): Promise<string>;
@@ -52,6 +54,7 @@ export function confirmAction(action: PageAction): void {
   show("confirm-details", ...action.details);
   showText("confirm-error", "");
   showText("proceed", action.verb);
+  showText("cancel", action.dismissal ?? "Cancel");
   proceed.className = action.isDestructive ? "danger" : "primary";
   const isBusy = () => dialog.ariaBusy === "true";
   const setBusy = (busy: boolean) => {

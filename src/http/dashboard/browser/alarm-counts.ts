@@ -32,7 +32,7 @@ export async function readAlarmSummary(): Promise<AlarmSummary> {
   }
 }
 
-/** Whether the key has a state and an alarm, by the last summary. */
+/** Whether the key is an actor, by the last summary. */
 export function hasStatePrefix(key: string): boolean {
   return prefixes.some((prefix) => key.startsWith(prefix));
 }

@@ -1,5 +1,5 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { type AlarmSummary, hasStatePrefix, readAlarmSummary } from "./alarm-counts.ts";
+import { type AlarmSummary, readAlarmSummary } from "./alarm-counts.ts";
 import { type AlarmJson, call, type PrefixAlarmsJson, reasonOf } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, counted, element, facts, keyed, multiline, show, showText } from "./dom.ts";
@@ -57,12 +57,20 @@ export function openAlarms(): void {
   if (currentView() === "alarms") alarmListPoller.refresh();
 }
 
-/** The alarms of a key. undefined: the key has no state prefix. */
-export async function readKeyAlarms(key: string): Promise<readonly AlarmJson[] | undefined> {
-  if (!hasStatePrefix(key)) return undefined;
-  // A key sorts before all other keys that begin with it, and a page has all alarms of its last key.
-  const { alarms = [] } = await call("Alarms", { prefix: key, limit: 1 });
-  return alarms.filter((alarm) => alarm.key === key);
+/** Names an alarm in a sentence. */
+export function alarmTitle(name: string | undefined): string {
+  return name ? `the alarm ${name}` : "the unnamed alarm";
+}
+
+export function alarmName({ name }: AlarmJson): HTMLElement {
+  return element("strong", { class: name ? "alarm-name" : "alarm-name note" }, name || "unnamed");
+}
+
+/** One key's alarms with their times, for a dialog. */
+export function alarmList(alarms: readonly AlarmJson[]): HTMLElement {
+  const item = (alarm: AlarmJson) =>
+    element("li", {}, alarmName(alarm), alarmLabel({ ...alarm, name: "" }));
+  return element("ul", { class: "alarms" }, ...alarms.map(item));
 }
 
 /** An alarm's phase, name, time and attempts. */

@@ -8,6 +8,7 @@ import { timeLimit } from "./time.ts";
 // response with a status from 400 to the console, even if the page expects the error.
 
 /** gRPC status codes that the page handles. */
+export const INVALID_ARGUMENT = 3;
 export const CONFLICT = 6;
 export const NOT_SUPPORTED = 12;
 const UNAUTHENTICATED = 16;
@@ -18,6 +19,8 @@ const TRAILERS = 0x80;
 
 const TOKEN = "hedgerow-token";
 const TIMEOUT_MS = 10_000;
+/** Timeout in milliseconds of a call that waits for an actor's running handler. */
+export const HANDLER_WAIT_MS = 30_000;
 /** Milliseconds that the page waits beyond a deadline, for the node's own error. */
 const GRACE_MS = 2_000;
 
@@ -74,7 +77,12 @@ interface Methods {
   AlarmCounts: Json<api.AlarmCountsResponse>;
   Alarms: { readonly alarms: readonly AlarmJson[]; readonly next: string };
   RetryAlarms: Json<api.RetryAlarmsResponse>;
+  ChangeAlarm: Pick<api.ChangeAlarmResponse, "changed" | "fired">;
+  EraseActor: Json<api.EraseActorResponse>;
 }
+
+/** The methods of ActorService. All others belong to HedgerowService. */
+const ACTOR_METHODS: readonly (keyof Methods)[] = ["ChangeAlarm", "EraseActor"];
 
 export class CallError extends Error {
   /** `code`: gRPC status code. */
@@ -102,9 +110,10 @@ export async function call<M extends keyof Methods>(
   request: object = {},
   timeoutMs = TIMEOUT_MS,
 ): Promise<Methods[M]> {
+  const service = ACTOR_METHODS.includes(method) ? "ActorService" : "HedgerowService";
   for (;;) {
     const token = sessionStorage.getItem(TOKEN);
-    const reply = await ask(`hedgerow.v1.HedgerowService/${method}`, timeoutMs, {
+    const reply = await ask(`hedgerow.v1.${service}/${method}`, timeoutMs, {
       method: "POST",
       headers: { "content-type": "application/grpc-web+json", "grpc-timeout": `${timeoutMs}m` },
       body: frame(request),

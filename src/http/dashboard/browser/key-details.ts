@@ -1,7 +1,7 @@
 import { actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
-import { alarmError, alarmLabel, readKeyAlarms } from "./alarms.ts";
+import { deleteActorAction, eraseActorAction, revertActorAction } from "./actor-actions.ts";
+import { alarmSection, historyNote, readActor, type SeenActor } from "./actor.ts";
 import {
-  type AlarmJson,
   CallError,
   CONFLICT,
   call,
@@ -41,8 +41,8 @@ let selected = "";
 let pages = 1;
 let versions: Versions | null = null;
 let owner = "";
-/** undefined: the key has no state prefix. */
-let alarms: readonly AlarmJson[] | undefined;
+/** null: the key is no actor. undefined: that is not known yet, so the page offers no action. */
+let actor: SeenActor | null | undefined;
 /** Unsaved texts by key. They outlast conflicts and visits to other keys. */
 const drafts = new Map<string, Draft>();
 
@@ -53,9 +53,9 @@ export const keyPoller = new Poller(async () => {
   try {
     if (versions === null || (await hasChanged(versions))) await readVersions(key);
     owner = await readOwner(key);
-    const read = await readKeyAlarms(key);
+    const read = await readActor(key, key === selected ? actor : null);
     if (key === selected) {
-      alarms = read;
+      actor = read;
       showText("key-error", "");
     }
   } catch (error) {
@@ -67,7 +67,7 @@ export const keyPoller = new Poller(async () => {
 
 export function openKey(): void {
   const key = parameter("key");
-  if (key !== selected) [selected, pages, versions, owner, alarms] = [key, 1, null, "", undefined];
+  if (key !== selected) [selected, pages, versions, owner, actor] = [key, 1, null, "", undefined];
   byId("keys-view").classList.toggle("selected", key !== "");
   byId<HTMLAnchorElement>("all-keys").href = link("keys", { prefix: parameter("prefix") }).href;
   byId<HTMLTextAreaElement>("draft").value = drafts.get(key)?.text ?? "";
@@ -111,25 +111,29 @@ function seenOf({ key, entries: [newest] }: Versions): SeenKey {
 }
 
 /** The versions that are drawn. Formatting is slow for large values, so it is repeated only after a change. */
-let drawn: { versions: Versions | null; mayAct: boolean } | null = null;
+let drawn: { versions: Versions | null; hasActions: boolean } | null = null;
 
 function draw(): void {
   const draft = drafts.get(selected);
   const seen = versions && seenOf(versions);
+  const hasActions = mayAct() && actor !== undefined;
   show("key", ...breadcrumbs(selected));
-  show("key-facts", seen?.entry ? factsOf(seen.entry) : null, ...(alarms ?? []).map(alarmError));
-  show("key-actions", ...(seen === null || draft ? [] : buttonsOf(seen)));
+  byId("actor-badge").hidden = !actor;
+  show("key-facts", seen?.entry ? factsOf(seen.entry) : null);
+  show("key-actions", ...(seen === null || draft || !hasActions ? [] : buttonsOf(seen)));
+  show("actor-alarms", ...(actor ? alarmSection(actor, Boolean(seen?.entry), reloading) : []));
+  show("history-note", ...(actor ? historyNote(actor) : []));
   show("conflict", draft?.conflict?.cloneNode(true) ?? null);
   byId("editor").hidden = draft === undefined;
   byId("value").hidden = draft !== undefined;
   byId("history").hidden = !versions?.entries.length;
   byId("more-versions").hidden = versions?.isComplete ?? true;
-  if (drawn?.versions === versions && drawn.mayAct === mayAct()) return;
-  drawn = { versions, mayAct: mayAct() };
+  if (drawn?.versions === versions && drawn.hasActions === hasActions) return;
+  drawn = { versions, hasActions };
   const absent = versions?.entries.length ? "This key is deleted." : "There is no such key.";
   const note = element("p", { class: "note" }, seen === null ? "Loading…" : absent);
   show("value", seen?.entry ? valueBlock(seen.entry.value ?? "") : note);
-  show("versions", ...(versions === null ? [] : versionItems(versions)));
+  show("versions", ...(versions === null ? [] : versionItems(versions, hasActions)));
 }
 
 /** The key, with a link to each of its folders. */
@@ -149,22 +153,23 @@ function factsOf({ timestamp = "", ttl, ephemeral, value = "" }: EntryJson): HTM
     Expires: expiry || (ephemeral ? "with its lock or node" : "never"),
     Size: counted(new Blob([value]).size, "byte"),
     Owner: owner,
-    Alarm: alarms === undefined ? null : alarmLabels(alarms),
   });
 }
 
-function alarmLabels(all: readonly AlarmJson[]): HTMLElement | string {
-  if (all.length === 0) return "none";
-  return element("div", {}, ...all.map((alarm) => element("div", {}, alarmLabel(alarm))));
-}
-
 function buttonsOf(seen: SeenKey) {
-  const remove = actionButton("Delete", `Delete ${seen.key}`, () => reloading(deleteAction(seen)));
-  const edit = mayAct() ? button(seen.entry ? "Edit" : "Create", () => startDraft(seen)) : null;
-  return [edit, seen.entry && remove];
+  const { key, entry } = seen;
+  const shown = actor;
+  const remove = actionButton("Delete", `Delete ${key}`, () =>
+    reloading(shown ? deleteActorAction(deleteAction(seen), shown) : deleteAction(seen)),
+  );
+  // A deleted actor still has its history and the ids of its calls.
+  const erase = shown
+    ? actionButton("Erase", `Erase ${key}`, () => reloading(eraseActorAction(shown)))
+    : null;
+  return [button(entry ? "Edit" : "Create", () => startDraft(seen)), entry && remove, erase];
 }
 
-function versionItems(shown: Versions): HTMLLIElement[] {
+function versionItems(shown: Versions, hasActions: boolean): HTMLLIElement[] {
   const { entries, isComplete } = shown;
   const seen = seenOf(shown);
   return (isComplete ? entries : entries.slice(0, -1)).map((entry, i) => {
@@ -176,9 +181,11 @@ function versionItems(shown: Versions): HTMLLIElement[] {
       timeStyle: "medium",
       hourCycle: "h23",
     });
-    const revert = actionButton("Revert to this", `Revert to this version of ${time}`, () =>
-      reloading(revertAction(seen, entry)),
-    );
+    const revert = actionButton("Revert to this", `Revert to this version of ${time}`, () => {
+      const action = revertAction(seen, entry);
+      return reloading(actor ? revertActorAction(action, actor) : action);
+    });
+    const offer = deleted || !hasActions ? null : revert;
     const item = element(
       "li",
       {},
@@ -191,7 +198,7 @@ function versionItems(shown: Versions): HTMLLIElement[] {
           element("time", {}, time),
           element("small", { title: `id ${id}` }, ` through ${leader}`),
         ),
-        i === 0 ? element("span", { class: "badge" }, "newest") : deleted ? null : revert,
+        i === 0 ? element("span", { class: "badge" }, "newest") : offer,
       ),
       deleted ? element("p", { class: "state bad" }, "deleted") : differenceBlock(before, value),
     );

@@ -5,6 +5,8 @@ import { hrefOf, link, parameter } from "./route.ts";
 import { relativeTime, sleep } from "./time.ts";
 
 const TYPING_PAUSE_MS = 150;
+/** The folders of actors' alarms and ids. The tree lists them only for a typed prefix, since an actor's view changes them safely. */
+const INTERNAL_FOLDERS = ["__alarms/", "__calls/", "__timers/"];
 
 interface Branch {
   readonly level: KeyLevel;
@@ -77,7 +79,8 @@ function branchItems(prefix: string): HTMLLIElement[] {
   const branch = branchOf(prefix);
   const { level, isReading, problem } = branch;
   const nameStart = prefix === top ? 0 : prefix.length;
-  const items = level.rows.map((row) => keyed(row.path, rowItem(row, row.path.slice(nameStart))));
+  const rows = level.rows.filter(({ path }) => prefix !== "" || !INTERNAL_FOLDERS.includes(path));
+  const items = rows.map((row) => keyed(row.path, rowItem(row, row.path.slice(nameStart))));
   const none = prefix === "" ? "There are no keys." : "No key has this prefix.";
   const note = isReading ? "Loading…" : problem || (items.length > 0 || level.hasMore ? "" : none);
   if (note !== "") items.push(element("li", { class: "note" }, note));

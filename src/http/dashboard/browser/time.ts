@@ -48,3 +48,9 @@ export function clockTime(ms: number): string {
 export function fullTime(ms: number): string {
   return `${clockTime(ms)} (${relativeTime(ms)})`;
 }
+
+/** The time in the browser's zone, as the value of a `datetime-local` input. */
+export function localTimeText(ms: number): string {
+  const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
+  return new Date(ms - offsetMs).toISOString().replace(/\.\d+Z$/, "");
+}

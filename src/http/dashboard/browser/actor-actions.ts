@@ -1,0 +1,93 @@
+import type { PageAction } from "./actions.ts";
+import type { SeenActor } from "./actor.ts";
+import { setAlarm } from "./alarm-actions.ts";
+import { AlarmForm } from "./alarm-form.ts";
+import { alarmList } from "./alarms.ts";
+import { CallError, call, HANDLER_WAIT_MS, INVALID_ARGUMENT, reasonOf } from "./api.ts";
+import { type Child, counted, element } from "./dom.ts";
+import { duration } from "./time.ts";
+
+/** Extends the deletion of a key by its effects on an actor. */
+export function deleteActorAction(deletion: PageAction, actor: SeenActor): PageAction {
+  const { alarms, historyMs } = actor;
+  const effect = `The actor loses its state, and its next call starts a new one. You can revert for ${duration(historyMs / 1e3)}.`;
+  const dropped = `Deleting drops ${counted(alarms.length, "alarm")}, which a revert does not bring back:`;
+  const alarmDetails =
+    alarms.length === 0
+      ? [element("p", {}, "It has no alarm.")]
+      : [element("p", { class: "reason warn" }, dropped), alarmList(alarms)];
+  return { ...deletion, details: [element("p", {}, effect), ...alarmDetails] };
+}
+
+/** Extends the revert of a key by the actor's present alarms, and an offer to set one. */
+export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor): PageAction {
+  const form = new AlarmForm(alarms);
+  const choice = element("input", { type: "checkbox" });
+  form.element.hidden = true;
+  choice.onchange = () => {
+    form.element.hidden = !choice.checked;
+  };
+  const effect =
+    "Only the state is reverted. The alarms stay as they are now, since an earlier one may have fired meanwhile.";
+  const none =
+    "The actor has no alarm now. If this state waits for one, such as a renewal, set it.";
+  let isReverted = false;
+  return {
+    ...revert,
+    details: [
+      ...revert.details,
+      element("p", {}, effect),
+      alarms.length === 0 ? element("p", { class: "reason warn" }, none) : alarmList(alarms),
+      element("label", { class: "choice" }, choice, "Also set an alarm"),
+      form.element,
+    ],
+    async perform() {
+      const alarm = choice.checked ? form.read() : null;
+      // After a refused alarm, the next click must not write the state again.
+      if (!isReverted) await revert.perform();
+      isReverted = true;
+      const reverted = `Reverted ${key}.`;
+      if (alarm === null) return reverted;
+      try {
+        return `${reverted} ${await setAlarm(key, alarm)}`;
+      } catch (error) {
+        const problem = `The state is reverted, but setting the alarm has failed: ${reasonOf(error)}`;
+        throw new CallError(Number.NaN, problem);
+      }
+    },
+  };
+}
+
+export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
+  const typed = element("input", {
+    id: "erased-key",
+    autocomplete: "off",
+    autocapitalize: "off",
+    spellcheck: "false",
+  });
+  const effect =
+    "This erases the actor's state, its history, its alarms, and the recorded replies of its calls with an id. It cannot be undone.";
+  const callers = "Stop the actor's callers first. Any later call, even a retry, creates it again.";
+  const details: Child[] = [
+    element("p", {}, effect),
+    alarms.length === 0 ? null : alarmList(alarms),
+    element("p", { class: "reason warn" }, callers),
+    element("label", { for: "erased-key" }, "To confirm, type the key"),
+    typed,
+  ];
+  return {
+    question: `Erase ${key} for good?`,
+    details,
+    verb: "Erase",
+    isDestructive: true,
+    async perform() {
+      if (typed.value.trim() !== key.trim()) {
+        typed.focus();
+        throw new CallError(INVALID_ARGUMENT, `Nothing is erased: type ${key} to confirm.`);
+      }
+      const erased = await call("EraseActor", { key }, HANDLER_WAIT_MS);
+      const parts = [counted(erased.alarms ?? 0, "alarm"), counted(erased.ids ?? 0, "id")];
+      return `Erased ${key}, with ${parts.join(" and ")}.`;
+    },
+  };
+}

@@ -1,0 +1,75 @@
+import { actionButton, type PageAction } from "./actions.ts";
+import { hasStatePrefix } from "./alarm-counts.ts";
+import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
+import { alarmError, alarmLabel, alarmName, alarmTitle } from "./alarms.ts";
+import { type AlarmJson, call, hasCode, NOT_SUPPORTED } from "./api.ts";
+import { type Child, element, keyed } from "./dom.ts";
+import { duration } from "./time.ts";
+
+const DEFAULT_HISTORY_MS = 60_000;
+
+/** What an actor has beside its state. */
+export interface SeenActor {
+  readonly key: string;
+  readonly prefix: string;
+  /** Milliseconds for which the prefix keeps a replaced state. */
+  readonly historyMs: number;
+  readonly alarms: readonly AlarmJson[];
+}
+
+/** Resolves to null for an ordinary key. `last` is the previous result for this key; undefined if there is none. */
+export async function readActor(
+  key: string,
+  last: SeenActor | null | undefined,
+): Promise<SeenActor | null> {
+  if (last === null && !hasStatePrefix(key)) return null;
+  const { prefixes = [], history } = await call("StatePrefixes").catch((error: unknown) => {
+    if (hasCode(error, NOT_SUPPORTED)) return { prefixes: [], history: undefined };
+    throw error;
+  });
+  const prefix = prefixes.find((each) => key.startsWith(each));
+  if (prefix === undefined) return null;
+  // A key sorts before all other keys that begin with it, and a page has all alarms of its last key.
+  const { alarms = [] } = await call("Alarms", { prefix: key, limit: 1 });
+  const historyMs = history?.msByPrefix?.[prefix] ?? DEFAULT_HISTORY_MS;
+  return { key, prefix, historyMs, alarms: alarms.filter((alarm) => alarm.key === key) };
+}
+
+/** The actor's alarms with their buttons. `reloading` makes an action show its result. */
+export function alarmSection(
+  actor: SeenActor,
+  hasState: boolean,
+  reloading: (action: PageAction) => PageAction,
+): Child[] {
+  const { key, alarms } = actor;
+  const offer = (text: string, label: string, actionOf: () => PageAction) =>
+    hasState ? actionButton(text, label, () => reloading(actionOf())) : null;
+  const items = alarms.map((alarm) => {
+    const title = alarmTitle(alarm.name);
+    const buttons = element(
+      "span",
+      { class: "tools" },
+      alarm.error ? offer("Retry", `Retry ${title}`, () => retryAlarmAction(alarm)) : null,
+      offer("Set time", `Set time of ${title}`, () => setAlarmAction(key, alarms, alarm)),
+      offer("Cancel", `Cancel ${title}`, () => cancelAlarmAction(alarm)),
+    );
+    const facts = element("div", {}, alarmName(alarm), alarmLabel({ ...alarm, name: "" }));
+    const row = element("div", { class: "title" }, facts, buttons);
+    return keyed(JSON.stringify(alarm.name ?? ""), element("li", {}, row, alarmError(alarm)));
+  });
+  const add = offer("Set an alarm", `Set an alarm of ${key}`, () => setAlarmAction(key, alarms));
+  return [
+    element("div", { class: "title" }, element("h3", {}, "Alarms"), add),
+    items.length === 0
+      ? element("p", { class: "note" }, "No alarm is set.")
+      : element("ul", { class: "alarms" }, ...items),
+  ];
+}
+
+/** How long the history of the actor lasts, with the command for a longer one if the prefix has none. */
+export function historyNote({ prefix, historyMs }: SeenActor): Child[] {
+  const kept = `A replaced version is kept for ${duration(historyMs / 1e3)}.`;
+  if (historyMs > DEFAULT_HISTORY_MS) return [kept];
+  const command = element("code", {}, `hedgerow states add ${prefix} --keep-history 30d`);
+  return [`${kept} To keep more, run `, command];
+}

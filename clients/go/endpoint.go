@@ -39,6 +39,7 @@ const (
 type endpoint struct {
 	url       string
 	api       pb.HedgerowServiceClient
+	actors    pb.ActorServiceClient
 	transport http.RoundTripper
 	token     string
 	tokenFunc func(context.Context) (string, error)
@@ -85,8 +86,9 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 		e.transport = newConnectionPool(func() *http.Transport { return newTransport(tlsConfig) })
 	}
 	e.token, e.tokenFunc = strings.TrimSpace(config.Token), config.TokenFunc
-	e.api = pb.NewHedgerowServiceClient(e, e.url,
-		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
+	options := connect.WithClientOptions(connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
+	e.api = pb.NewHedgerowServiceClient(e, e.url, options)
+	e.actors = pb.NewActorServiceClient(e, e.url, options)
 	return e, nil
 }
 

@@ -38,7 +38,8 @@ func replaceOlderConflict(failure *Error, conditions []*pb.KeyCondition, url str
 var (
 	unknownMethodText = regexp.MustCompile(`^nothing is served at \S*/(\w*)`)
 	// A node takes an unknown method for a write. These methods only read, so a node that has them never refuses them so.
-	unknownReadText = regexp.MustCompile(`HedgerowService/(Subscribe|SpillFind|SpillFetch) `)
+	// No node before 0.9.0 has ActorService.
+	unknownReadText = regexp.MustCompile(`(?:Hedgerow|Actor)Service/(Subscribe|SpillFind|SpillFetch|EraseActor) `)
 	// How 0.5.0 refuses @every and L.
 	unknownCronFormText = regexp.MustCompile(`(@every|the last day of the month,) is not supported`)
 )
@@ -87,10 +88,15 @@ func callSince[Request, Response any](
 	method func(api, context.Context, Request) (Response, error), request Request,
 ) (Response, error) {
 	response, err := call(ctx, c, p, method, request)
-	if err != nil && asError(err).reason == reasonUnknownMethod {
-		err = newError(ErrNotSupported, nil, "%s: the node is of an older release: update the nodes to %s or later", p.what, release)
+	return response, namingRelease(err, p.what, release)
+}
+
+// namingRelease returns err, unless a node lacks the called method. The error then names the release that has it.
+func namingRelease(err error, what, release string) error {
+	if err == nil || asError(err).reason != reasonUnknownMethod {
+		return err
 	}
-	return response, err
+	return newError(ErrNotSupported, nil, "%s: the node is of an older release: update the nodes to %s or later", what, release)
 }
 
 // checkContinuesPages fails if an older node has ignored the token of a history's page, and returned all versions.

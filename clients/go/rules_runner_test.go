@@ -323,6 +323,9 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		return nil, errOf(client.RunSchedule(ctx, c.Name))
 	case "pauseSchedule":
 		return nil, errOf(client.PauseSchedule(ctx, c.Name))
+	case "eraseActor":
+		erased, err := client.EraseActor(ctx, c.Key)
+		return fmt.Sprintf("%t %d %d", erased.HadState, erased.Alarms, erased.IDs), err
 	case "lock":
 		return lock(client.Lock(ctx, c.Name, lease))
 	case "tryLock":

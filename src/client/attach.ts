@@ -1,3 +1,4 @@
+import type { ActorEraser } from "../api/actor-eraser.ts";
 import type { AttachedClient } from "../api/attached-node.ts";
 import { AttachedCluster } from "./attach/attached-cluster.ts";
 import type { AttachOptions } from "./attach-options.ts";
@@ -23,6 +24,9 @@ import { WEB_PLATFORM } from "./connect.ts";
  *   },
  * });
  */
-export function attach(address: string, options?: AttachOptions): Promise<AttachedClient> {
+export function attach(
+  address: string,
+  options?: AttachOptions,
+): Promise<AttachedClient & ActorEraser> {
   return AttachedCluster.open(address, options, WEB_PLATFORM);
 }

@@ -32,6 +32,8 @@ export type {
   LeaderStreamContext,
 } from "../api/attached-node.ts";
 export type { ClientSpillStore, ClientSpillWriter } from "../api/client-spill.ts";
+export type { ActorEraser } from "../api/actor-eraser.ts";
+export type { ErasedActor } from "../api/actors.ts";
 export type { ConnectedClient } from "../api/connected-client.ts";
 export type {
   SpillBatch,

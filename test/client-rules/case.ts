@@ -1,7 +1,7 @@
 // The form of a case. README.md explains the steps with an example.
 import type { ErrorCode, ErrorFacts, LostRecords, Rejection } from "../../src/errors.ts";
 import type { ProxyPage } from "../kit/proxy-pages.ts";
-import type { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientMethodName } from "../../src/rpc/client-services.ts";
 import type { TransferCall } from "./transfer-call.ts";
 
 export interface Case {
@@ -75,7 +75,7 @@ export interface RequestPattern {
   readonly with?: Fields;
 }
 
-export type Method = Capitalize<keyof typeof HedgerowService.method>;
+export type Method = Capitalize<ClientMethodName>;
 
 /** Includes both ends. They are numbers, durations such as "1.5s", or times such as "2030-01-01T00:00:45Z". */
 export interface Range {
@@ -249,6 +249,8 @@ export type Call = { readonly timeoutMs?: number } &
     /** Returns the number of replies. */
     | { readonly call: "broadcast" }
     | { readonly call: "runSchedule" | "pauseSchedule"; readonly name: string }
+    /** Returns "HAD_STATE ALARMS IDS", such as "true 2 3". */
+    | { readonly call: "eraseActor"; readonly key: string }
     /** Declares a yearly schedule in the background. */
     | { readonly call: "schedule"; readonly name: string }
     /** Returns the token. The program then works under the lock, and notices "NAME is lost". */

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
+import { ACTOR_ERASURE } from "./cases/actor-erasure.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
 import { BROADCASTS } from "./cases/broadcasts.ts";
 import { DEADLINES } from "./cases/deadlines.ts";
@@ -70,6 +71,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "grants of an attached process": ATTACHED_GRANTS,
   "handlers of an attached process": HANDLERS,
   "steps of an attached process": STEPS,
+  "erasure of actors": ACTOR_ERASURE,
   rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,
   tasks: TASKS,

@@ -14,8 +14,8 @@ import { type ErrorReason, HedgerowError } from "../../src/errors.ts";
 import {
   BatchReadsRequestSchema,
   BatchReadsResponseSchema,
-  HedgerowService,
 } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { CLIENT_METHODS } from "../../src/rpc/client-services.ts";
 import { refuse } from "../../src/http/error-responses.ts";
 import { END_OF_STREAM_FLAG, envelope, HEADER_BYTES } from "../../src/rpc/envelopes.ts";
 import { errorDetailOf } from "../../src/rpc/errors.ts";
@@ -41,7 +41,9 @@ export const urlOf = (address: string) => `http://${address}.invalid`;
 export function decodeRequest(url: string, body: string): DecodedRequest {
   const { hostname, pathname } = new URL(url);
   const address = hostname.replace(".invalid", "");
-  const method = methodNamed(pathname.replace(`/${HedgerowService.typeName}/`, ""));
+  const method = methodNamed(pathname.slice(pathname.lastIndexOf("/") + 1));
+  if (pathname !== `/${method.parent.typeName}/${method.name}`)
+    throw new Error(`nothing is served at ${pathname}`);
   const bytes = Buffer.from(body, "base64").subarray(isStream(method) ? HEADER_BYTES : 0);
   const sent = { address, method, bytes: bytes.length };
   if (!method.name.startsWith("Batch"))
@@ -161,7 +163,7 @@ function jsonOf(schema: DescMessage, bytes: Uint8Array): JsonObject {
 }
 
 export function methodNamed(name: string): DescMethod {
-  const method = HedgerowService.methods.find((each) => each.name === name);
+  const method = Object.values(CLIENT_METHODS).find((each) => each.name === name);
   if (method === undefined) throw new Error(`there is no method ${name}`);
   return method;
 }

@@ -4511,6 +4511,20 @@ function reasonOf(thrown) {
   return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
 }
 
+// src/client/cluster/actor-erasure.ts
+async function eraseActor(client, key, options) {
+  try {
+    const { hadState, alarms, ids } = await client.eraseActor({ key }, callOf(options));
+    return { hadState, alarms, ids };
+  } catch (cause) {
+    if (!isUnknownMethod(cause))
+      throw cause;
+    const problem = "eraseActor: the node is of an older release";
+    const fix = "update the nodes to 0.9.0 or later";
+    throw new HedgerowError("not_supported", `${problem}: ${fix}`, { cause });
+  }
+}
+
 // src/observe/logger.ts
 var silentLogger = {
   debug() {},
@@ -11810,6 +11824,10 @@ class RemoteCluster {
   });
   actor = (declaration, id) => actorHandle(this, { clock: this.parts.runtime.clock, logger: this.parts.logger }, declaration, id);
   listActors = (declaration, options) => listActors(this, this.parts.logger, declaration, options);
+  eraseActor = (key, options) => this.call(() => {
+    checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
+    return eraseActor(this.parts.client, key, options);
+  });
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);

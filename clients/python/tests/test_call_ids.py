@@ -158,3 +158,22 @@ def test_a_wrong_id_or_ttl_is_refused_before_a_request() -> None:
             cluster.actor(Subscription, "1").with_id("a", 0.5)
         with pytest.raises(ValueError, match="id_ttl has no effect without id"):
             cluster.send_to_owner("k", "", id_ttl=60)
+
+
+def test_an_erasure_forgets_one_actor_with_its_alarms_and_ids(server: Node) -> None:
+    async def erase(key: str) -> hedgerow.ErasedActor:
+        async with connect_async(server.url) as other:
+            return await other.erase_actor(key)
+
+    with connect(server.url) as cluster:
+        first, second = cluster.actor(Subscription, "erased"), cluster.actor(Subscription, "erased2")
+        first.call(Subscription.start, HOUR, HOUR, HOUR)
+        for each in first, second:
+            each.with_id("paid").call(Subscription.pay, 5)
+        assert cluster.erase_actor(first.key) == hedgerow.ErasedActor(had_state=True, alarms=3, ids=1)
+        assert (first.find_state(), second.state().paid) == (None, 5)
+        assert asyncio.run(erase(first.key)) == hedgerow.ErasedActor(had_state=False, alarms=0, ids=0)
+        assert asyncio.run(erase(second.key)) == hedgerow.ErasedActor(had_state=True, alarms=0, ids=1)
+        assert first.with_id("paid").call(Subscription.pay, 7) == 7
+        with raises("invalid_argument", "state prefix"):
+            cluster.erase_actor("plain")

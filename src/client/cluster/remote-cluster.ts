@@ -1,3 +1,4 @@
+import type { ActorEraser } from "../../api/actor-eraser.ts";
 import {
   checkArguments,
   checkOwnerCall,
@@ -23,6 +24,7 @@ import type { ConnectOptions, Platform } from "../connect-options.ts";
 import { untilLeft, withLeaveSignal } from "../../runtime/iteration.ts";
 import { rejectAfterTick } from "../../runtime/reject-after-tick.ts";
 import { withFix } from "../transport/connection.ts";
+import { eraseActor } from "./actor-erasure.ts";
 import { callOf } from "./client-keys.ts";
 import { memberFromWire } from "./from-wire.ts";
 import { type AttachedPart, createRemoteParts, type RemoteParts } from "./remote-parts.ts";
@@ -37,7 +39,7 @@ type ClientState = "open" | "closing" | "closed";
  * The library's interface over the client API. It checks arguments as a node does, passes each call to one of its
  * `RemoteParts`, and closes these in order. Its methods are bound, and have their types from `Cluster`.
  */
-export class RemoteCluster implements ConnectedClient {
+export class RemoteCluster implements ConnectedClient, ActorEraser {
   /** Set by `AttachedCluster`, which builds it from `parts`. */
   protected readonly attached: AttachedPart | null = null;
   protected readonly parts: RemoteParts;
@@ -150,6 +152,12 @@ export class RemoteCluster implements ConnectedClient {
 
   readonly listActors: Cluster["listActors"] = (declaration, options) =>
     listActors(this, this.parts.logger, declaration, options);
+
+  readonly eraseActor: ActorEraser["eraseActor"] = (key, options) =>
+    this.call(() => {
+      checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
+      return eraseActor(this.parts.client, key, options);
+    });
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
     this.call(() => {

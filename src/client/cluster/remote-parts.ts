@@ -7,7 +7,7 @@ import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
 import { LockedTasks } from "../../portable/locked-tasks.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
-import type { HedgerowClient } from "../api.ts";
+import type { ProtocolClient } from "../api.ts";
 import { ClientClaims } from "../claims/client-claims.ts";
 import { clientOf } from "../client.ts";
 import {
@@ -71,7 +71,7 @@ export interface RemoteParts {
   /** The client's own connections; null if it uses `fetch`. */
   readonly http: OpenHttp | null;
   readonly calls: Calls;
-  readonly client: HedgerowClient;
+  readonly client: ProtocolClient;
   readonly keys: ClientKeys;
   readonly watches: ClientWatches;
   readonly messages: ClientMessages;

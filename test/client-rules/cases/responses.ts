@@ -2,6 +2,7 @@
 import type { ErrorCode } from "../../../src/errors.ts";
 import { NEVER_FORWARDED } from "../../kit/proxy-pages.ts";
 import type { Call, Method, NodeError, Pattern, Range, Response, Success } from "../case.ts";
+import { methodNamed } from "../wire.ts";
 
 /** The log's time in each response, unless a case gives another. */
 const timestamp = "2030-01-01T00:00:00Z";
@@ -56,9 +57,11 @@ export const REFUSALS: readonly Response[] = [
   ...["unimplemented", "permission_denied"].map((gatewayError) => ({ gatewayError })),
 ];
 
+const pathOf = (method: Method) => `/${methodNamed(method).parent.typeName}/${method}`;
+
 /** The errors with which nodes refuse a method that they lack, by the node that sends each. */
 export function unknownMethodErrors(method: Method): Readonly<Record<string, NodeError>> {
-  const saying = `nothing is served at /hedgerow.v1.HedgerowService/${method}`;
+  const saying = `nothing is served at ${pathOf(method)}`;
   return {
     "a node with reasons": { error: "not_supported", reason: "unknown_method", facts: { method } },
     "an older release": { error: "not_supported", saying, reason: "" },
@@ -68,7 +71,7 @@ export function unknownMethodErrors(method: Method): Readonly<Record<string, Nod
 
 /** The same, and for a call that only reads: a node takes an unknown method for a write. */
 export function unknownReadErrors(method: Method): Readonly<Record<string, NodeError>> {
-  const path = `/hedgerow.v1.HedgerowService/${method}`;
+  const path = pathOf(method);
   return {
     ...unknownMethodErrors(method),
     "a node with reasons and a read-only token": {

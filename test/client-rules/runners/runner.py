@@ -211,6 +211,9 @@ class Session:
                 await result_of(cluster.schedule(name, "@yearly", lambda _: None, time_zone="UTC"))
             case "runSchedule":
                 await result_of(cluster.run_schedule(name, timeout=timeout))
+            case "eraseActor":
+                erased = await result_of(cluster.erase_actor(key, timeout=timeout))
+                return f"{str(erased.had_state).lower()} {erased.alarms} {erased.ids}"
             case "pauseSchedule":
                 await result_of(cluster.pause_schedule(name, timeout=timeout))
             case "release":

@@ -1,6 +1,7 @@
 // The runner of the TypeScript client. It simulates the clock and the connections, and makes the public calls.
 import { createInterface } from "node:readline";
 import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
+import type { ActorEraser } from "../../../src/api/actor-eraser.ts";
 import type { AttachedClient } from "../../../src/api/attached-node.ts";
 import type { ClusterClient } from "../../../src/api/cluster.ts";
 import type { SendContext } from "../../../src/api/handlers.ts";
@@ -98,7 +99,7 @@ class Session {
     const { script, expiryMs, start, pausesMs, takes, metadata, ...ofMembers } = last;
     const { onlySendTo, skipSelf, ...other } = ofMembers;
     refuseFields(other);
-    const cluster = this.#cluster as AttachedClient;
+    const cluster = this.#cluster as AttachedClient & ActorEraser;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
     const limits = { timeoutMs, signal };
     const fenced = { ...limits, fence };
@@ -180,6 +181,10 @@ class Session {
       case "runSchedule":
       case "pauseSchedule":
         return void (await cluster[call](name, limits));
+      case "eraseActor": {
+        const { hadState, alarms, ids } = await cluster.eraseActor(key, limits);
+        return `${hadState} ${alarms} ${ids}`;
+      }
       case "lock":
         return this.#hold(name, await cluster.lock(name, { leaseMs }).acquire(limits)).token;
       case "tryLock":

@@ -48,6 +48,7 @@ from ._signature import verify_callback
 from ._types import (
     Batch,
     Entry,
+    ErasedActor,
     Fence,
     Held,
     Member,
@@ -177,6 +178,7 @@ __all__ = [
     "ConflictError",
     "DataLostError",
     "Entry",
+    "ErasedActor",
     "ErrorCode",
     "ExpiredError",
     "Fence",

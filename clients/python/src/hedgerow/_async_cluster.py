@@ -33,6 +33,7 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._messages.broadcast import broadcast_request, start_broadcast
 from ._messages.channel import AsyncMessages
 from ._messages.sender import start_leader_stream, start_member_stream, task_feeder
+from ._older import missing_erasure_error
 from ._retried_task import FailureCounts
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.per_loop import PerLoop
@@ -52,6 +53,7 @@ from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
     Entry,
+    ErasedActor,
     Fence,
     Held,
     Member,
@@ -557,6 +559,21 @@ class AsyncCluster:
         """
         actor = declaration_of(actor_type)
         return async_listed_actors(actor, lambda request: self._read(Service.list, request, timeout))
+
+    async def erase_actor(self, key: str, *, timeout: Seconds | None = None) -> ErasedActor:
+        """Erases one actor for good, with the rules and errors of `Cluster.erase_actor`.
+
+        Example:
+            await cluster.erase_actor(cluster.actor(Auction, "7").key)
+        """
+        check_type(str, key=key)
+        try:
+            erased = await self._calls.call(Service.erase_actor, pb.EraseActorRequest(key=key), "idempotent", timeout)
+        except HedgerowError as error:
+            if missing := missing_erasure_error(error):
+                raise missing from None
+            raise
+        return ErasedActor(erased.had_state, erased.alarms, erased.ids)
 
     async def broadcast(
         self,

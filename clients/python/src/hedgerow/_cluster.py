@@ -40,6 +40,7 @@ from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
     Entry,
+    ErasedActor,
     Fence,
     Held,
     Member,
@@ -644,6 +645,20 @@ class Cluster:
                 print(id, auction.price)
         """
         return listed_actors(declaration_of(actor_type), lambda request: self._read(Service.list, request, timeout))
+
+    def erase_actor(self, key: str, *, timeout: Seconds | None = None) -> ErasedActor:
+        """Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id.
+
+        It waits for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry
+        of a call with an id, so stop its callers first.
+
+        It raises `invalid_argument` for a key under no state prefix, and `not_supported` if the node or the key's owner
+        is older than 0.9.0. After any other error the actor may be partly erased: call it again.
+
+        Example:
+            cluster.erase_actor(cluster.actor(Auction, "7").key)
+        """
+        return self._loop.run(self._async.erase_actor(key, timeout=timeout))
 
     def broadcast(
         self,

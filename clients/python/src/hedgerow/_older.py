@@ -15,8 +15,11 @@ UNTIMED_FRESHNESS = 11
 _HOLD_SUPPORT_VALIDITY = 10
 """Seconds for which a `Status` without the oldest release counts. A rollback to that release must be noticed."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
-_UNKNOWN_READ = re.compile("HedgerowService/(Subscribe|SpillFind|SpillFetch) ")
-"""A node takes an unknown method for a write. These methods only read, so no node that has them refuses them so."""
+_UNKNOWN_READ = re.compile("HedgerowService/(Subscribe|SpillFind|SpillFetch) |ActorService/")
+"""A node takes an unknown method for a write. These methods only read, so no node that has them refuses them so.
+
+No node before 0.9.0 has ActorService.
+"""
 _UNKNOWN_CRON_FORM = re.compile("(@every|the last day of the month,) is not supported")
 """How nodes of 0.5.0 refuse `@every` and `L`."""
 
@@ -66,6 +69,14 @@ def missing_transfers_error(method: str, error: HedgerowError) -> HedgerowError 
         return None
     feature = "spill stores" if method.startswith("spill") else "streams"
     return HedgerowError("not_supported", f"this client's {feature} need nodes of release 0.7.0: update the nodes")
+
+
+def missing_erasure_error(error: HedgerowError) -> HedgerowError | None:
+    """The same for the erasure of an actor."""
+    if error._reason != "unknown_method":
+        return None
+    problem = "erase_actor: the node is of an older release"
+    return HedgerowError("not_supported", f"{problem}: update the nodes to 0.9.0 or later")
 
 
 class HoldSupport:

@@ -179,6 +179,18 @@ class RunInfo:
 
 
 @dataclass(frozen=True, slots=True)
+class ErasedActor:
+    """The rows that `erase_actor` has found and purged in its last attempt."""
+
+    had_state: bool
+    """Whether the key had a state. The history of a deleted state is erased too."""
+    alarms: int
+    """Number of erased alarms."""
+    ids: int
+    """Number of erased results of calls with an id."""
+
+
+@dataclass(frozen=True, slots=True)
 class ScheduleInfo:
     name: str
     cron: str

@@ -55,7 +55,7 @@ _MAX_EXPIRED_WRITES = 3
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
 _CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
-_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
+_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest, pb.EraseActorRequest)
 """A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
 _NEVER_HEDGED = frozenset((*_CLAIM_REQUESTS, *_ORDER_DEPENDENT))
 MAX_DURATION = 24 * 86_400

@@ -9,7 +9,7 @@ from connectrpc.method import MethodInfo
 from connectrpc.request import Headers
 from protobuf import Message
 
-from .._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient, HedgerowServiceClientSync
+from .._gen.hedgerow.v1.hedgerow_connect import ActorServiceClient, HedgerowServiceClient, HedgerowServiceClientSync
 from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error
 
 Request = TypeVar("Request")
@@ -17,12 +17,13 @@ Response = TypeVar("Response")
 
 STREAM_TYPE = "application/connect+proto"
 
+_SERVICE = "hedgerow.v1.HedgerowService"
 _PROTO = "application/proto"
 _UNARY_HEADERS = {"content-type": _PROTO, "connect-protocol-version": "1", "accept-encoding": "identity"}
 _STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 
 
-class Service(HedgerowServiceClient):
+class Service(HedgerowServiceClient, ActorServiceClient):
     """The methods of one address, for the event loop."""
 
     def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
@@ -49,23 +50,23 @@ class Service(HedgerowServiceClient):
         """Ignores `timeout_ms`: the caller ends a late call by cancellation."""
         content = encode(cast("Message[Any]", request))
         try:
-            response = await self.post(method.name, headers or {}, content)
+            response = await self.post(method.name, headers or {}, content, method.service_name)
         except Exception as error:
             raise connection_error(self.address, error) from None
         return _decode(self.address, method.output, response)
 
     def post(
-        self, method: str, headers: Headers | Mapping[str, str], content: bytes
+        self, method: str, headers: Headers | Mapping[str, str], content: bytes, service: str = _SERVICE
     ) -> Awaitable[pyqwest.FullResponse]:
         """Makes a unary call, whose response the caller judges."""
-        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        url = f"{self.address}/{service}/{method}"
         return self._http.post(url, {**_UNARY_HEADERS, **headers}, content)
 
     def post_stream(
         self, method: str, headers: Mapping[str, str], content: bytes
     ) -> AbstractAsyncContextManager[pyqwest.Response]:
         """Opens a server stream, whose envelopes the caller writes and reads."""
-        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        url = f"{self.address}/{_SERVICE}/{method}"
         return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
 
     async def close(self) -> None:
@@ -74,7 +75,7 @@ class Service(HedgerowServiceClient):
 
 
 class BlockingService(HedgerowServiceClientSync):
-    """The same methods for a program's threads."""
+    """The methods of `HedgerowService` for a program's threads."""
 
     def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:
         self.address = address

@@ -1,0 +1,35 @@
+package hedgerow
+
+import (
+	"context"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// ErasedActor has the rows that [Client.EraseActor] has found and purged in its last attempt.
+type ErasedActor struct {
+	// Whether the key had a state. The history of a deleted state is erased too.
+	HadState bool
+	// Number of erased alarms.
+	Alarms int
+	// Number of erased results of calls with an id.
+	IDs int
+}
+
+// EraseActor erases the actor with this key for good: its state with the history, its alarms, and the results of its
+// calls with an id. It waits for the key's running handler, and fires no alarm. A later call creates the actor again,
+// even the retry of a call with an id, so stop its callers first:
+//
+//	erased, err := cluster.EraseActor(ctx, Subscriptions.Prefix+"ann")
+//
+// It fails with [ErrInvalidArgument] for a key under no state prefix, and with [ErrNotSupported] if the node or the key's
+// owner is older than 0.9.0. After any other error the actor may be partly erased: call it again.
+func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error) {
+	// No hedges: a hedge could outlast the call, and erase the actor that the caller creates next.
+	p := policy{what: "EraseActor", writes: true, firstAttemptTime: max(c.timeout/2, minAttemptTime)}
+	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.EraseActorResponse, error) {
+		return e.actors.EraseActor(ctx, &pb.EraseActorRequest{Key: key})
+	})
+	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
+	return erased, namingRelease(err, p.what, "0.9.0")
+}

@@ -1,0 +1,23 @@
+import type { ErasedActor } from "../../api/actors.ts";
+import { HedgerowError } from "../../errors.ts";
+import { isUnknownMethod } from "../../rpc/errors.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import type { ProtocolClient } from "../api.ts";
+import { callOf } from "./client-keys.ts";
+
+/** Implements `ActorEraser.eraseActor`. The caller has checked the kinds of all arguments. */
+export async function eraseActor(
+  client: ProtocolClient,
+  key: string,
+  options?: CallOptions,
+): Promise<ErasedActor> {
+  try {
+    const { hadState, alarms, ids } = await client.eraseActor({ key }, callOf(options));
+    return { hadState, alarms, ids };
+  } catch (cause) {
+    if (!isUnknownMethod(cause)) throw cause;
+    const problem = "eraseActor: the node is of an older release";
+    const fix = "update the nodes to 0.9.0 or later";
+    throw new HedgerowError("not_supported", `${problem}: ${fix}`, { cause });
+  }
+}

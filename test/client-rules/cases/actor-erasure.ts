@@ -1,0 +1,58 @@
+// The erasure of an actor is safe to repeat, but no request may outlast its call.
+import type { Case, Step } from "../case.ts";
+import { unknownReadErrors } from "./responses.ts";
+
+const ERASE: Step = { call: "eraseActor", key: "subs/1" };
+const REQUEST = { request: "EraseActor", with: { key: "subs/1" } } as const;
+const ERASED = { message: { hadState: true, alarms: 2, ids: 3 } };
+
+export const ACTOR_ERASURE: readonly Case[] = [
+  {
+    name: "after a lost response, an erasure is retried at the next address",
+    client: { addresses: 2 },
+    steps: [
+      ERASE,
+      { ...REQUEST, to: "a", respond: "connection breaks" },
+      { ...REQUEST, to: "b", respond: ERASED },
+      { returns: "true 2 3" },
+    ],
+  },
+  {
+    name: "a slow erasure ends before its next request, which could otherwise erase a later actor",
+    steps: [
+      ERASE,
+      { ...REQUEST, as: "slow", respond: "nothing" },
+      { aborts: "slow", afterMs: { min: 2_000, max: 5_250 } },
+      { ...REQUEST, respond: ERASED },
+      { returns: "true 2 3" },
+    ],
+  },
+  {
+    name: "an interrupted erasure does not report a later refusal, and can be called again",
+    steps: [
+      ERASE,
+      { ...REQUEST, respond: "connection breaks" },
+      { ...REQUEST, respond: { error: "not_supported" } },
+      { fails: "outcome_unknown" },
+      ERASE,
+      { ...REQUEST, respond: { message: { ids: 1 } } },
+      { returns: "false 0 1" },
+    ],
+  },
+  {
+    name: "an older owner's refusal reaches the program without a retry",
+    steps: [
+      ERASE,
+      { ...REQUEST, respond: { error: "not_supported", saying: "the owner is older" } },
+      { fails: "not_supported", saying: "the owner is older" },
+    ],
+  },
+  ...Object.entries(unknownReadErrors("EraseActor")).map(([node, respond]): Case => ({
+    name: `at ${node} that lacks the erasure, the error names the release that has it`,
+    steps: [
+      ERASE,
+      { ...REQUEST, respond },
+      { fails: "not_supported", saying: "update the nodes to 0.9.0 or later" },
+    ],
+  })),
+];

@@ -1,8 +1,9 @@
 // The dashboard's alarms, in headless Chromium.
-import { afterAll, beforeAll, expect } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { attach } from "../../../src/client/node.ts";
 import { actor, method, silentLogger } from "../../../src/index.ts";
+import { AlarmAdmin } from "../../../src/states/alarms/alarm-admin.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
@@ -65,6 +66,20 @@ testInBrowser(
     expect(problems).toEqual([]);
   },
 );
+
+testInBrowser("if a retry has to skip keys, its dialog stays open and names them", async () => {
+  const { shop, page } = await openShop(ALARM_TOKENS.rw, 1200);
+  const skipped = { keys: ["orders/1", "orders/7"], error: "a handler keeps the key busy" };
+  using _ = spyOn(AlarmAdmin.prototype, "retry").mockResolvedValue({
+    retried: 1,
+    next: "",
+    skipped,
+  });
+  await page.goto(`${shop.url}/#/alarms`);
+  await page.getByRole("button", { name: "Retry failed alarms: orders/" }).click();
+  await page.locator("#proceed").click();
+  await shown(page, "#confirm-error", `Skipped orders/1 and 1 other key: ${skipped.error}`);
+});
 
 testInBrowser(
   "without the leader's counts a reader sees the reason and the alarms, and no button",

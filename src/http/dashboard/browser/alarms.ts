@@ -1,6 +1,13 @@
 import { actionButton, type PageAction } from "./actions.ts";
 import { type AlarmSummary, readAlarmSummary } from "./alarm-counts.ts";
-import { type AlarmJson, call, type PrefixAlarmsJson, reasonOf } from "./api.ts";
+import {
+  type AlarmJson,
+  call,
+  CallError,
+  HANDLER_WAIT_MS,
+  type PrefixAlarmsJson,
+  reasonOf,
+} from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, counted, element, facts, keyed, multiline, show, showText } from "./dom.ts";
 import { Poller } from "./poller.ts";
@@ -239,14 +246,20 @@ function retryAction(prefix: string): PageAction {
     async perform() {
       let retried = 0;
       let after = "";
+      const skipped = [];
       do {
-        const page = await call("RetryAlarms", { prefix, after });
+        const page = await call("RetryAlarms", { prefix, after }, HANDLER_WAIT_MS);
+        if (page.skipped !== undefined) skipped.push(page.skipped);
         retried += page.retried ?? 0;
         after = page.next ?? "";
       } while (after !== "");
       alarmCountsPoller.refresh();
       alarmListPoller.refresh();
-      return `${counted(retried, "alarm")} of ${prefix} ${retried === 1 ? "is" : "are"} due again.`;
+      const done = `${counted(retried, "alarm")} of ${prefix} ${retried === 1 ? "is" : "are"} due again.`;
+      if (skipped[0] === undefined) return done;
+      const keys = skipped.flatMap((page) => page.keys);
+      const others = keys.length > 1 ? ` and ${counted(keys.length - 1, "other key")}` : "";
+      throw new CallError(Number.NaN, `${done} Skipped ${keys[0]}${others}: ${skipped[0].error}`);
     },
   };
 }

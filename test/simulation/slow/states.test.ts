@@ -52,7 +52,7 @@ test("four runs break no promise, and cover the faults, steps, alarms, direct wr
 // Few seeds show this, so scenarios/late-steps.test.ts also makes the race on purpose.
 test("control: if commits have no fence, the checkers find one that lands behind the next owner's step", () => {
   using _ = broken.dropFences();
-  expectFound([367, 61, 83], (seed) => runStateSeed(seed).violations, /^41 overlap/);
+  expectFound([563, 367, 61], (seed) => runStateSeed(seed).violations, /^41 overlap/);
 });
 
 test.each([

@@ -11,7 +11,7 @@ export const MAX_UNENDED = 3;
 export const PLAIN_RETRIES: RetryPolicy = {
   attempts: MAX_ATTEMPTS,
   firstPauseMs: FIRST_PAUSE_MS,
-  longestPauseMs: Infinity,
+  longestPauseMs: 600_000, // only the pauses after a crash of the last attempt reach it
 };
 
 /** The pauses of a name without a handler. If it stayed due, its refused notices would delay the other names of all keys. */
@@ -24,11 +24,11 @@ export function isExhausted(policy: RetryPolicy, attempts: number, unended: numb
 }
 
 /**
- * An attempt without a result may have reached no handler, so a named alarm retries even its last attempt. It does so
+ * An attempt without a result may have reached no handler, so even the last attempt is retried. That happens
  * nine times at most, since crashes beside other steps never reach MAX_UNENDED.
  */
 function limitAfterCrash(policy: RetryPolicy): number {
-  return policy === PLAIN_RETRIES ? MAX_ATTEMPTS : policy.attempts + MAX_ATTEMPTS - 1;
+  return policy.attempts + MAX_ATTEMPTS - 1;
 }
 
 /** The policy after an attempt without a result. The declared pauses are meant for the handler's own failures. */

@@ -172,6 +172,24 @@ test("an alarm that kills its owner three times has failed", () => {
   expect(story.alarm).toEqual({ attempts: 3, error: expect.stringContaining("without a result") });
 });
 
+test.each([9, 17])(
+  "after %d attempts, one whose owner crashes is retried within 10 minutes",
+  (attempts) => {
+    const story = new StepStory({ nodes: 4 });
+    story.handlers.onAlarm = () => new Promise(() => {});
+    story.put("{}");
+    const before = { at: story.wallMs, attempts, ...(attempts > 9 && { unended: 1 }) };
+    story.put(JSON.stringify(before), ALARM_ROWS + KEY);
+    story.untilAttempts(1, 2_000);
+    story.cluster.crash(story.owner);
+    story.handlers.onAlarm = () => {};
+    story.pass(10_000);
+    expect((story.alarm?.at ?? 0) - story.wallMs).toBeWithin(0, 600_000);
+    expect(story.value(story.steps.ring(KEY, 0, FORCE))).toEqual({ kind: "ran" });
+    expect([story.handlers.attempts, story.alarm]).toEqual([[attempts + 1, attempts + 2], null]);
+  },
+);
+
 test("an alarm that kills its node fails alone, although other alarms are due with it each time", () => {
   const story = new StepStory({ nodes: 1 });
   const node = story.owner;

@@ -58,6 +58,8 @@ func (h ActorHandle[T]) Key() string { return h.key }
 //
 // For a day, or [IDTTL], each retry gets the first result or rejection. The id belongs to this actor, and with another method
 // or other arguments it fails with [ErrConflict]. [Client.SendToOwnerOnce] has the other rules. Reads ignore the id.
+//
+// A rejection is final for its id: to try again after [ErrRejected], use a new id.
 func (h ActorHandle[T]) WithID(id string, options ...IDOption) ActorHandle[T] {
 	h.callID = &callID{id, slices.Clone(options)}
 	return h

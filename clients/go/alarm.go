@@ -18,7 +18,8 @@ import (
 // A name has up to 64 letters, digits, "_" and "-", and begins with a letter. Due alarms fire by time, then name. A key
 // runs one step at a time, so an alarm that hangs delays the others.
 //
-// A pending alarm waits while its name has no handler, so retire a name with a handler that does nothing.
+// A pending alarm waits while its name has no handler. To rename an alarm, keep the old name with a handler that sets the new
+// one, and cancel the old name wherever you set or cancel the new one. A handler that does nothing drops the pending work.
 type Alarm[T any] string
 
 // Alarms has the handlers of up to 16 named alarms. [Alarm.Handle] makes one. All nodes need release 0.8.0 or later.

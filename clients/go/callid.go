@@ -26,8 +26,8 @@ func IDTTL(ttl time.Duration) IDOption {
 }
 
 // SendToOwnerOnce is like [Client.SendToOwner], for a key with a state. All calls of the key with this id take effect once,
-// and get the first reply or rejection, even after a delete of the key. Failures are not remembered. So after any error
-// you can retry the call with the same id and data.
+// and get the first reply or rejection, even after a delete of the key. Failures are not remembered. So after a failure,
+// retry the call with the same id and data. A rejection is final for its id: to try again after [ErrRejected], use a new id.
 //
 // The id has 1 to 256 bytes. With other data it fails with [ErrConflict]. A reply above 64 KiB is [ErrTooLarge], and nothing
 // is stored. Nodes before release 0.8.0 refuse the call with [ErrNotSupported].

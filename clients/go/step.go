@@ -67,7 +67,8 @@ func (s *Step) CancelAlarm() {
 	s.record("CancelAlarm", func() { s.alarm = alarmChange{action: cancelsAlarm} })
 }
 
-// Delete deletes the key's state and all its alarms. The next message begins with the initial state.
+// Delete deletes the key's state and all its alarms. The next message begins with the initial state. No alarm fires
+// afterwards, so let an alarm finish your cleanup first, and call Delete there.
 func (s *Step) Delete() {
 	s.record("Delete", func() { s.deletesKey = true })
 }

@@ -24,7 +24,7 @@ import {
 /** Maximum bytes of a state's JSON, which travels with each message. */
 export const MAX_STATE_BYTES = 64 * 1024;
 
-const REPAIR_FIX = "put a valid state, or delete the key";
+const REPAIR_FIX = "put a valid state, which keeps the key's alarms";
 const OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 
 /** A UUID, or a time to the millisecond: each process that evaluates `initial` would have another one. */

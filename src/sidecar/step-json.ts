@@ -50,7 +50,10 @@ export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
   const { prefix, state, data, alarmName, alarmAt, namedAlarmTimes } = request;
   if (state !== null && parseJsonObject(state) === null) {
     const problem = `the state of ${JSON.stringify(key)} is no JSON object`;
-    throw new HedgerowError("handler_failed", `${problem}: put a valid one, or delete the key`);
+    throw new HedgerowError(
+      "handler_failed",
+      `${problem}: put a valid one, which keeps the key's alarms`,
+    );
   }
   const alarmTime = alarmAt === null ? null : new Date(alarmAt);
   const alarmTimes =

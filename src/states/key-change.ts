@@ -12,7 +12,10 @@ import type { KeyChange, StoredKey } from "./stored-keys.ts";
 export function stateForStep(key: string, { state: { value } }: StoredKey): string | null {
   if (value === null || !exceeds(value, MAX_STATE_BYTES)) return value;
   const problem = `the stored state of ${JSON.stringify(key)} has over ${MAX_STATE_BYTES} bytes`;
-  throw new HedgerowError("handler_failed", `${problem}: put a smaller one, or delete the key`);
+  throw new HedgerowError(
+    "handler_failed",
+    `${problem}: put a smaller one, which keeps the key's alarms`,
+  );
 }
 
 /**

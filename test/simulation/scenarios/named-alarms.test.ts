@@ -312,6 +312,21 @@ test("a name without a handler is kept and shown, blocks nothing, and fires once
   expect(story.named).toBeNull();
 });
 
+test("an old name whose handler sets the new name, as its error advises, keeps the work", () => {
+  const story = new NamesStory({}, ATTACHED);
+  const first = story.attach({ bill: {} });
+  story.send("bill:5000");
+  story.value(first.close());
+  const second = story.attach({ charge: {} });
+  story.until("the old name waits", 10_000, () => story.named?.bill?.error !== undefined);
+  expect(story.named?.bill?.error).toContain("a handler that sets the new name");
+  story.value(second.close());
+  story.service.onAlarm = (name, step) => name === "bill" && step.setAlarm(0, "charge");
+  story.attach({ bill: {}, charge: {} });
+  story.pass(30_000);
+  expect([story.service.steps, story.named]).toEqual([["message", "bill", "charge"], null]);
+});
+
 test("under a service without any name they wait as late alarms, and its deletion of the key drops them", () => {
   const story = new NamesStory({});
   story.put("{}");

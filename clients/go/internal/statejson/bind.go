@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-const storedFix = "put a valid state, or delete the key"
+const storedFix = "put a valid state, which keeps the key's alarms"
 
 // Python writes 3.0 for a number that other languages write as 3. With more digits, a float may have been rounded.
 var wholeFloat = regexp.MustCompile(`^-?\d{1,15}\.0$`)
@@ -39,7 +39,7 @@ func (b binding) bind(n *node, t reflect.Type) (known string, found *misfit) {
 		}
 		return b.bindMembers(n)
 	case kind == reflect.Array && len(n.elements) > t.Len():
-		return "", &misfit{what: fmt.Sprintf("more than %d elements", t.Len()), fix: "make the array longer, " + storedFix}
+		return "", &misfit{what: fmt.Sprintf("more than %d elements", t.Len()), fix: "make the array longer, or " + storedFix}
 	case (kind == reflect.Slice || kind == reflect.Array) && n.isList():
 		return b.bindElements(n, t.Elem())
 	case (kind == reflect.Float32 || kind == reflect.Float64) && isRoundedByFloat(n.unquoted()):

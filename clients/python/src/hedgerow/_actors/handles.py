@@ -36,7 +36,7 @@ class _Handle(Generic[Actor]):
 
         Each retry gets the first result or rejection, even after a delete of the actor. Failures are not remembered. So
         after `timeout` or `outcome_unknown`, make the same call again. If the client's node fails, the client retries
-        once by itself.
+        once by itself. A rejection is final for its id: to try again after one, use a new id.
 
         The id belongs to this actor and to one call: another method or other arguments raise `conflict`. So pass no
         argument that varies, such as the present time. A result over 64 KiB raises `too_large`, and nothing is stored.

@@ -81,8 +81,11 @@ def alarm(
     function to `set_alarm` or `set_alarm_at`. The function runs at least once, and again after an error.
 
     An actor has at most 16 named alarms, and needs nodes of 0.8.0 or later. Due alarms run by time, then name. One that
-    fails delays no other, but one that hangs does. A rollout changes the options for pending alarms too. If you rename
-    or remove the function, its pending alarms wait, so keep an empty one under the old name.
+    fails delays no other, but one that hangs does. A rollout changes the options for pending alarms too.
+
+    If you rename or remove the function, its pending alarms wait. After a rename, keep a function under the old name
+    that sets the new alarm, and cancel the old alarm wherever you set or cancel the new one. An empty function drops
+    the pending work.
 
     Example:
         @hedgerow.method

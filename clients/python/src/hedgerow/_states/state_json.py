@@ -18,7 +18,7 @@ from .versions import StateVersions, check_no_version_field
 
 _MAX_STATE_BYTES = 64 * 1024
 """A state travels with each message."""
-_STORED_FIX = "correct the state's type, put a valid state, or delete the key"
+_STORED_FIX = "correct the state's type, or put a valid state, which keeps the key's alarms"
 _NULL_FIX = "make the field optional, as `list[str] | None`, or let a service in Go store no nil (see its `Initial`)"
 _NEW_FIX = "store only values of the field's type"
 

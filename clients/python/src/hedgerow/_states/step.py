@@ -136,6 +136,8 @@ class Step(Generic[Event]):
     def delete(self) -> None:
         """Deletes the key's state and all its alarms. The next message begins with the initial state.
 
+        No alarm fires afterwards, so let an alarm finish your cleanup first, and call this there.
+
         Example:
             step.delete()
         """

@@ -1,8 +1,9 @@
 import type { RunInfo } from "../../api/schedules.ts";
 import type { AttachServer } from "../../attach/attach-server.ts";
-import { HedgerowError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import { checkKey } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
+import { isAlarmName } from "../../portable/alarm-policies.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { RingResult } from "../../states/key-steps.ts";
@@ -77,11 +78,13 @@ export class TestNodeCalls {
     });
   }
 
-  /** Rings a key's alarm, whatever its time. Resolves when the step is stored. */
-  async ringAlarm(key: string, signal: AbortSignal): Promise<void> {
+  /** Fires the key's alarm with this name, or else its earliest, whatever its time. Resolves when the step is stored. */
+  async ringAlarm(key: string, signal: AbortSignal, name?: string): Promise<void> {
     checkKey(key);
+    if (name !== undefined && !isAlarmName(name))
+      throw usageError("the alarm's name is invalid: give one that the actor declares");
     const result = await this.#until("no attached process has got the key", signal, () =>
-      this.#ringOnce(key),
+      this.#ringOnce(key, name),
     );
     if (result.kind === "ran") return;
     if (result.kind === "busy") {
@@ -90,21 +93,21 @@ export class TestNodeCalls {
     }
     if (result.kind === "failed") throw new HedgerowError("handler_failed", result.error);
     const query = { prefix: key, after: "", phases: [], limit: 1 };
-    const [first] = (await this.parts.alarms?.admin.list(query, { signal }))?.alarms ?? [];
-    const alarm = first?.key === key ? first : null;
-    const name = JSON.stringify(key);
+    const listed = (await this.parts.alarms?.admin.list(query, { signal }))?.alarms ?? [];
+    const alarm = listed.find((each) => each.key === key && (!name || each.name === name));
+    const [quoted, named] = [JSON.stringify(key), name ? ` ${JSON.stringify(name)}` : ""];
     if (alarm?.phase === "failed") {
-      const problem = `the alarm of ${name} has failed (${alarm.error})`;
+      const problem = `the alarm${named} of ${quoted} has failed (${alarm.error})`;
       throw new HedgerowError("not_found", `${problem}: set a new one in a step`);
     }
-    if (alarm !== null && result.kind === "no_handler")
+    if (alarm !== undefined && result.kind === "no_handler")
       throw new HedgerowError("no_handler", result.error);
     const fix = "use a key under a state prefix, and send it a message whose step sets one";
-    throw new HedgerowError("not_found", `the key ${name} has no alarm: ${fix}`);
+    throw new HedgerowError("not_found", `the key ${quoted} has no alarm${named}: ${fix}`);
   }
 
   /** Returns null while a process is about to get the key. */
-  async #ringOnce(key: string): Promise<RingResult | null> {
+  async #ringOnce(key: string, name: string | undefined): Promise<RingResult | null> {
     const { keySteps, attachServer } = this.parts;
     if (keySteps === null) return { kind: "no_alarm" };
     const process = attachServer?.grants.activeOwner ?? null;
@@ -116,7 +119,8 @@ export class TestNodeCalls {
       };
     }
     if (!process.outbox.hasStream) return null;
-    return await keySteps.ring(key, 0, { force: true }).catch((error: unknown) => {
+    const ring = name ? keySteps.ringNamed(key, name) : keySteps.ring(key, 0, { force: true });
+    return await ring.catch((error: unknown) => {
       if (HedgerowError.is(error, "moved")) return null;
       throw error;
     });

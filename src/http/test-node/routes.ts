@@ -19,8 +19,8 @@ export interface TestNodeContext {
   readonly stop: AbortSignal;
 }
 
-/** A call gets the request's body, and returns the fields of its response, if it has any. */
-type Call = (argument: string, signal: AbortSignal) => Promise<unknown>;
+/** A call gets the request's body and the parameter `name` of its URL, and returns the fields of its response, if it has any. */
+type Call = (argument: string, signal: AbortSignal, name?: string) => Promise<unknown>;
 
 /**
  * The routes that only `hedgerow test-node` has, for the clients' test helpers. A request's body is the argument as
@@ -37,7 +37,7 @@ export function testNodeRoutes(
     using operation = new Operation(clock, c.req.path, { signal: request.signal }, Infinity, stop);
     try {
       const argument = await readText(request, clock, MAX_MESSAGE_BYTES, stop);
-      return Response.json((await call(argument, operation.signal)) ?? {});
+      return Response.json((await call(argument, operation.signal, c.req.query("name"))) ?? {});
     } catch (thrown) {
       const error = loggedError(thrown, logger);
       const { code, message } = error;
@@ -47,6 +47,8 @@ export function testNodeRoutes(
   const revokeLeadership: Call = (_, signal) => calls.revokeLeadership(signal);
   const revokeKey: Call = (key, signal) => calls.revokeKey(key, signal);
   const ringAlarm: Call = (key, signal) => calls.ringAlarm(key, signal);
+  // A route of its own, since an older node would ignore the name, and fire another alarm.
+  const ringNamedAlarm: Call = (key, signal, name = "") => calls.ringAlarm(key, signal, name);
   const runSchedule: Call = async (name, signal) => {
     const { time } = await calls.runSchedule(name, signal);
     return { time }; // identifies the run in the history, which each client reads in its own types
@@ -55,5 +57,6 @@ export function testNodeRoutes(
     .post("/test/revoke-leadership", serve(revokeLeadership))
     .post("/test/revoke-key", serve(revokeKey))
     .post("/test/ring-alarm", serve(ringAlarm))
+    .post("/test/ring-named-alarm", serve(ringNamedAlarm))
     .post("/test/run-schedule", serve(runSchedule));
 }

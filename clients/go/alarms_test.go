@@ -3,12 +3,15 @@
 package hedgerow_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -283,4 +286,13 @@ func TestAttachRefusesInvalidAlarmsWithoutANode(t *testing.T) {
 	handlers.Alarms = append(named(strings.Split("abcdefghijklmn", "")...), named("Z_9-"+strings.Repeat("a", 60))...)
 	handlers.Alarms = append(handlers.Alarms, with(hedgerow.AlarmPolicy{Attempts: math.MaxInt32, FirstPause: 24 * 24 * time.Hour})...)
 	hedgerowtest.NewOfflineActor(t, handlers)
+}
+
+func TestNodeFiresOneNameAndNoEarlierAlarm(t *testing.T) {
+	t.Setenv("HEDGEROW_BINARY", cmp.Or(os.Getenv("TEST_BINARY"), must(filepath.Abs("../../dist/hedgerow"))))
+	node := hedgerowtest.Start(t, hedgerowtest.Flags("--lease", "60s"))
+	actor := agendas.At(attach(t, node.Address, hedgerow.AttachConfig{Actors: hedgerow.Actors{agendaHandlers()}}), "1")
+	must(follow.Call(t.Context(), actor, "decade:charge hour:renew"))
+	expect(t, []any{node.RingNamedAlarm(actor.Key(), string(charge)), must(actor.State(t.Context())).Notes}, "[<nil> [charge/1]]")
+	expectError(t, node.RingNamedAlarm(actor.Key(), string(charge)), hedgerow.ErrNotFound, `has no alarm "charge"`)
 }

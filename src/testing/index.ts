@@ -1,4 +1,14 @@
 // The entry of `hedgerow-client/testing`, for Vitest, Jest and other test runners on Node and Bun.
-export { type OfflineActor, type OfflineActorOptions, offlineActor } from "./offline-actor.ts";
-export { type OfflineKey, type OfflineKeyOptions, offlineKey } from "./offline-key.ts";
-export { startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";
+export {
+  type OfflineActor,
+  type OfflineActorOptions,
+  offlineActor,
+  type SimulatedActor,
+} from "./offline-actor.ts";
+export {
+  type OfflineKey,
+  type OfflineKeyOptions,
+  offlineKey,
+  type SimulatedKey,
+} from "./offline-key.ts";
+export { type StartedNode, startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";

@@ -1,13 +1,17 @@
 // Take the client's public names only from its entry, which stays outside this file's bundle. Its step code is not public.
-import type { AlarmChange, StepOutcome } from "../api/step-runner.ts";
+import type { StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../client/node.ts";
 import { errorFields, isRejected, messageOf } from "../errors.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
 import { stderrLogger } from "../observe/format.ts";
+import type { CallId } from "../portable/call-id.ts";
 import type { CheckedKeyState } from "../portable/checked-key-state.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
 import { KeyStateRunner } from "../portable/run-step.ts";
 import { versionOfFields } from "../portable/state-version.ts";
+import { AttemptBudget } from "./attempt-budget.ts";
+import { type MemoryAlarm, MemoryAlarms, PLAIN } from "./memory-alarms.ts";
+import { MAX_RECORDED_REPLY_BYTES, MemoryCalls } from "./memory-calls.ts";
 import type { OfflineClock } from "./offline-clock.ts";
 
 export interface MemoryKeyOptions {
@@ -20,29 +24,21 @@ export interface MemoryKeyOptions {
   readonly node: unknown;
 }
 
-/** The name of the alarm without a name. */
-const PLAIN = "";
-
-interface MemoryAlarm {
-  readonly name: string;
-  readonly inMs: number;
-  /** By the key's clock. */
-  readonly at: number;
-  /** The value of `step.alarmTime`. */
-  readonly shownAt: number;
-  attempts: number;
-}
+type Order = "due alarm first" | "ignore alarm";
 
 /** Does the owner's part of each step, for `offlineKey` and `offlineActor`. */
 export class MemoryKey {
   stored: string | null;
-  readonly #alarms = new Map<string, MemoryAlarm>();
+  readonly #alarms: MemoryAlarms;
+  readonly #calls: MemoryCalls;
   readonly #runner: KeyStateRunner;
   #lastStep: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: MemoryKeyOptions) {
-    const { prefix, keyState, stored, clock, node = missingNode() } = options;
+    const { prefix, key, keyState, stored, clock, node = missingNode() } = options;
     this.stored = stored;
+    this.#alarms = new MemoryAlarms(clock, keyState.namedAlarms);
+    this.#calls = new MemoryCalls(key, clock);
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
       clock: { wallMicros: () => clock.nowMs() * 1e3 },
@@ -51,7 +47,7 @@ export class MemoryKey {
   }
 
   alarmOf(name = PLAIN): MemoryAlarm | null {
-    return this.#alarms.get(name) ?? null;
+    return this.#alarms.get(name);
   }
 
   /** Throws `TypeError` for an undeclared name, which a test would otherwise take for a missing alarm. */
@@ -67,27 +63,23 @@ export class MemoryKey {
     return this.options.keyState.json.decode(this.options.key, this.stored);
   }
 
-  /** With "due alarm first", one attempt of each due alarm precedes the message, which never gets their errors. */
-  async send(data: Uint8Array, order: "due alarm first" | "ignore alarm"): Promise<Uint8Array> {
-    const { key, clock } = this.options;
+  /**
+   * With "due alarm first", one attempt of each due alarm precedes the message, which never gets their errors. The retry of
+   * a call with an id fires no alarm.
+   */
+  async send(data: Uint8Array, order: Order, callId?: CallId): Promise<Uint8Array> {
     checkBytes("message", data, MAX_MESSAGE_BYTES);
-    return await this.#inTurn(async () => {
-      const dueBy = order === "due alarm first" ? clock.nowMs() : -Infinity;
-      for (const { name } of this.#inOrder().filter(({ at }) => at <= dueBy)) {
-        const alarm = this.alarmOf(name); // an earlier alarm may have changed it
-        if (alarm === null || alarm.at > clock.nowMs()) continue;
-        await this.#ring(alarm).catch((error: unknown) =>
-          stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }),
-        );
-      }
-      return await this.#step(data, null);
-    });
+    const run = async () => {
+      if (order === "due alarm first") await this.#ringDueAlarms();
+      return await this.#step(data, null, callId && MAX_RECORDED_REPLY_BYTES);
+    };
+    return await this.#inTurn(callId ? () => this.#calls.runOnce(callId, data, run) : run);
   }
 
   /** Fires the alarm with this name, or else the first. */
   ringAlarm(name?: string): Promise<void> {
     return this.#inTurn(async () => {
-      const alarm = name === undefined ? this.#inOrder()[0] : this.alarmOf(name);
+      const alarm = name === undefined ? this.#alarms.inOrder()[0] : this.alarmOf(name);
       if (alarm) return await this.#ring(alarm);
       const named = name === undefined ? "" : ` ${JSON.stringify(name)}`;
       const problem = `the key ${JSON.stringify(this.options.key)} has no alarm${named}`;
@@ -95,14 +87,56 @@ export class MemoryKey {
     });
   }
 
-  async #ring(alarm: MemoryAlarm): Promise<void> {
-    this.options.clock.reach(alarm.at);
-    alarm.attempts++;
-    await this.#step(null, alarm);
+  /** Fires each alarm at its own time, with its retries. Logs each different failure once. */
+  passTime(ms: number): Promise<void> {
+    const { key, clock } = this.options;
+    return this.#inTurn(async () => {
+      const endMs = clock.timeAfter("passTime", ms);
+      clock.advance(0); // the time stands still from now on
+      const budget = new AttemptBudget();
+      const logged = new Set<string>();
+      for (let alarm = this.#nextAlarm(endMs); alarm; alarm = this.#nextAlarm(endMs)) {
+        const { name, at } = alarm;
+        const named = name === PLAIN ? "" : ` ${JSON.stringify(name)}`;
+        budget.spend(`the alarm${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
+        await this.#ring(alarm).catch((error: unknown) => {
+          const failure = `${name} ${messageOf(error)}`;
+          if (!logged.has(failure)) this.#logFailure(name, error);
+          logged.add(failure);
+        });
+      }
+      clock.reach(endMs);
+    });
   }
 
-  #inOrder(): MemoryAlarm[] {
-    return [...this.#alarms.values()].sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
+  #nextAlarm(endMs: number): MemoryAlarm | undefined {
+    this.#alarms.applyPauses();
+    return this.#alarms.inOrder().find(({ at }) => at <= endMs);
+  }
+
+  async #ringDueAlarms(): Promise<void> {
+    const { clock } = this.options;
+    const dueBy = clock.nowMs();
+    for (const { name } of this.#alarms.inOrder().filter(({ at }) => at <= dueBy)) {
+      const alarm = this.alarmOf(name); // an earlier alarm may have changed it
+      if (alarm === null || alarm.at > clock.nowMs()) continue;
+      await this.#ring(alarm).catch((error: unknown) => this.#logFailure(name, error));
+    }
+  }
+
+  #logFailure(name: string, error: unknown): void {
+    const fields = { key: this.options.key, ...(name !== PLAIN && { name }) };
+    stderrLogger.warn("a due alarm has failed", { ...fields, ...errorFields(error) });
+  }
+
+  async #ring(alarm: MemoryAlarm): Promise<void> {
+    this.options.clock.reach(alarm.at);
+    try {
+      await this.#step(null, alarm);
+    } catch (error) {
+      this.#alarms.countFailure(alarm);
+      throw error;
+    }
   }
 
   #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
@@ -111,9 +145,27 @@ export class MemoryKey {
     return result;
   }
 
-  async #step(data: Uint8Array | null, firing: MemoryAlarm | null): Promise<Uint8Array> {
+  async #step(
+    data: Uint8Array | null,
+    firing: MemoryAlarm | null,
+    maxRecordedBytes = Infinity,
+  ): Promise<Uint8Array> {
+    const outcome = await this.#callHandler(data, firing);
+    if (outcome.reply.length > maxRecordedBytes) {
+      const problem = `the reply of a call with an id has over ${maxRecordedBytes} bytes`;
+      throw new HedgerowError("too_large", `${problem}: return less`);
+    }
+    if (firing !== null) this.#alarms.remove(firing.name);
+    this.#commit(outcome);
+    return outcome.reply;
+  }
+
+  /** Throws the error that a sender would get. */
+  async #callHandler(data: Uint8Array | null, firing: MemoryAlarm | null): Promise<StepOutcome> {
     const { prefix, key, clock } = this.options;
-    const named = this.#inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
+    const named = this.#alarms
+      .inOrder()
+      .filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
     const request = {
       prefix,
       state: this.stored,
@@ -123,14 +175,12 @@ export class MemoryKey {
       namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
       timeMs: clock.nowMs(),
     };
-    const attempt = firing?.attempts ?? 1;
+    const attempt = (firing?.attempts ?? 0) + 1;
     const { signal } = new AbortController();
     try {
       const outcome = await this.#runner.run(request, { key, attempt, signal });
       checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      if (firing !== null) this.#alarms.delete(firing.name);
-      this.#commit(outcome);
-      return outcome.reply;
+      return outcome;
     } catch (cause) {
       if (isRejected(cause)) {
         const { message, code, text } = cause;
@@ -151,25 +201,8 @@ export class MemoryKey {
     this.stored = outcome.delete ? null : (outcome.state ?? this.stored);
     if (outcome.delete) this.#alarms.clear();
     const now = this.options.clock.nowMs(); // read once, or equal delays could give different times
-    this.#changeAlarm(PLAIN, outcome, now);
-    for (const change of outcome.namedAlarms ?? []) this.#changeAlarm(change.name, change, now);
-  }
-
-  /** As on a node, a past time becomes the present, and a due time keeps the count of a named alarm's attempts. */
-  #changeAlarm(name: string, change: AlarmChange, now: number): void {
-    const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
-    const { clock } = this.options;
-    if (cancelAlarm) this.#alarms.delete(name);
-    if (inMs === undefined) return;
-    const at = Math.ceil(Math.max(now, alarmAtMs ?? now + inMs));
-    const attempts = name !== PLAIN && inMs === 0 ? (this.alarmOf(name)?.attempts ?? 0) : 0;
-    this.#alarms.set(name, {
-      name,
-      inMs,
-      at,
-      shownAt: alarmAtMs === undefined ? clock.shownMs() + inMs : at,
-      attempts,
-    });
+    this.#alarms.change(PLAIN, outcome, now);
+    for (const change of outcome.namedAlarms ?? []) this.#alarms.change(change.name, change, now);
   }
 }
 

@@ -1,13 +1,17 @@
 import type { ActorCalls, CallableActor } from "../api/actor-handles.ts";
+import { checkOwnerCall } from "../api/checks/arguments.ts";
+import type { SendToOwnerOptions } from "../api/messages.ts";
 import type { ClusterMember } from "../client/node.ts";
 import { stderrLogger } from "../observe/format.ts";
 import { actorCalls, actorKey, warningsOf } from "../portable/actor-handle.ts";
+import { type CallId, callIdOf } from "../portable/call-id.ts";
 import { checkedActor } from "../portable/checked-actor.ts";
 import { checkOptionNames } from "../portable/checked-key-state.ts";
 import { faithfulJson } from "../portable/faithful-json.ts";
 import { checkedStateJson, withVersion } from "../portable/state-json.ts";
 import { MemoryKey } from "./memory-key.ts";
 import { OfflineClock } from "./offline-clock.ts";
+import type { PassingTime } from "./offline-key.ts";
 
 export interface OfflineActorOptions<State> {
   /** `step.key` is the actor's prefix and this id. Default "offline". */
@@ -35,10 +39,10 @@ export interface OfflineActor<State, Methods> {
   readonly stored: string | null;
   /** Time of the pending alarm; null if there is none. */
   readonly alarmTime: Date | null;
-  /** The value of `step.time`. It stands still, except when you set it, `advance` or `ringAlarm`. */
+  /** The value of `step.time`. It stands still, except when you set it, and in `advance`, `ringAlarm` and `passTime`. */
   time: Date;
   /**
-   * Moves the time forward. An alarm that becomes due fires at the next call, or by `ringAlarm`.
+   * Moves the time forward, as in an outage. An alarm that becomes due fires at the next call, or by `ringAlarm`.
    *
    * @example
    * auction.advance(60_000);
@@ -46,7 +50,7 @@ export interface OfflineActor<State, Methods> {
   advance(ms: number): void;
   /**
    * Fires the first alarm, or that of `name`, and moves the time forward to it. Throws `not_found` without an alarm. After
-   * `handler_failed` the alarm stays.
+   * `handler_failed` the alarm stays, unless that was its last attempt.
    *
    * @example
    * await auction.ringAlarm();
@@ -59,6 +63,18 @@ export interface OfflineActor<State, Methods> {
    * console.log(auction.alarmTimeOf("remind"));
    */
   alarmTimeOf(name: string): Date | null;
+}
+
+/** The result of `offlineActor`: an offline actor in which time can pass, and whose calls can have an id. */
+export interface SimulatedActor<State, Methods> extends OfflineActor<State, Methods>, PassingTime {
+  /**
+   * Returns the actor's methods with the id of one call, as a handle's `with` does. The id expires by the actor's `time`.
+   * A timeout and a signal have no effect.
+   *
+   * @example
+   * await auction.with({ id: "event-1" }).bid("ann", 10);
+   */
+  with(options: SendToOwnerOptions): ActorCalls<Methods>;
 }
 
 /**
@@ -74,7 +90,7 @@ export interface OfflineActor<State, Methods> {
 export function offlineActor<State extends object, Methods>(
   declaration: CallableActor<State, Methods>,
   options: OfflineActorOptions<NoInfer<State>> = {},
-): OfflineActor<State, Methods> {
+): SimulatedActor<State, Methods> {
   const keyState = checkedActor("offlineActor", declaration);
   checkOptionNames("offlineActor", options, ["id", "state", "stored", "time", "node"]);
   const clock = new OfflineClock();
@@ -83,10 +99,17 @@ export function offlineActor<State extends object, Methods>(
   const key = actorKey("offlineActor", keyState, id);
   const stored = storedOf(options, keyState.json.version);
   const memory = new MemoryKey({ prefix: keyState.prefix, key, keyState, stored, clock, node });
-  const send = (message: string) =>
-    memory.send(new TextEncoder().encode(message), "due alarm first");
+  const site = { key, warnings: warningsOf(stderrLogger, keyState) };
+  const callsWith = (idOf: () => CallId | undefined) =>
+    actorCalls<Methods>(keyState, site, (message) =>
+      memory.send(new TextEncoder().encode(message), "due alarm first", idOf()),
+    );
   return {
-    call: actorCalls(keyState, { key, warnings: warningsOf(stderrLogger, keyState) }, send),
+    call: callsWith(() => undefined),
+    with(callOptions) {
+      checkOwnerCall("with", {}, callOptions);
+      return callsWith(() => callIdOf(callOptions)); // as with a handle, the call fails for an invalid id
+    },
     get state() {
       return memory.decode() as State;
     },
@@ -104,6 +127,7 @@ export function offlineActor<State extends object, Methods>(
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
+    passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
   };

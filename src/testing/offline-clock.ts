@@ -22,9 +22,14 @@ export class OfflineClock {
   }
 
   advance(ms: number): void {
-    if (!Number.isSafeInteger(ms) || ms < 0)
-      throw new TypeError("advance: the duration is invalid: give whole milliseconds, at least 0");
-    this.set("advance: the new time", new Date(this.nowMs() + ms));
+    this.#setMs = this.timeAfter("advance", ms);
+  }
+
+  /** Throws `TypeError` for an invalid duration. */
+  timeAfter(what: string, ms: number): number {
+    const time = new Date(this.nowMs() + ms).getTime();
+    if (Number.isSafeInteger(ms) && ms >= 0 && !Number.isNaN(time)) return time;
+    throw new TypeError(`${what}: the duration is invalid: give whole milliseconds, at least 0`);
   }
 
   /** Moves the time forward to `ms`, if that is later. */

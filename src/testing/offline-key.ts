@@ -24,7 +24,7 @@ export interface OfflineKeyOptions<State extends object, Node = unknown> {
 export interface OfflineKey<State extends object> {
   /** A copy of the stored state; null if the key has none. */
   readonly state: State | null;
-  /** The delay with which the pending alarm was set; null if there is none. It rings only by `ringAlarm`. */
+  /** The delay with which the pending alarm was set; null if there is none. It fires only by `ringAlarm` and `passTime`. */
   readonly alarmInMs: number | null;
   /**
    * The value of `step.time`. It follows `Date.now()` until you set it, and then stands still. `ringAlarm` moves it to the
@@ -41,7 +41,7 @@ export interface OfflineKey<State extends object> {
   send(data: Bytes): Promise<Uint8Array>;
   /**
    * Fires the first alarm, or that of `name`, and stores its changes. Throws `not_found` without an alarm. After
-   * `handler_failed` the alarm stays, and the next call is its next attempt.
+   * `handler_failed` the alarm stays, unless that was its last attempt.
    *
    * @example
    * await game.ringAlarm();
@@ -56,6 +56,23 @@ export interface OfflineKey<State extends object> {
   alarmTimeOf(name: string): Date | null;
 }
 
+/** The call that lets time pass in an offline actor or key. */
+export interface PassingTime {
+  /**
+   * Lets `ms` milliseconds pass, without waiting. Each alarm fires at its own time, and so do those that it sets. A failed
+   * attempt is logged, and retried after its pause, without jitter, until the alarm has used up its `attempts`.
+   *
+   * Throws `RangeError` for a chain of alarms that does not end: after 100,000 attempts, or 10,000 in which no time passes.
+   *
+   * @example
+   * await subscription.passTime(365 * 86_400_000);
+   */
+  passTime(ms: number): Promise<void>;
+}
+
+/** The result of `offlineKey`: an offline key in which time can pass. */
+export interface SimulatedKey<State extends object> extends OfflineKey<State>, PassingTime {}
+
 /**
  * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
  * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
@@ -68,7 +85,7 @@ export interface OfflineKey<State extends object> {
 export function offlineKey<State extends object, Node>(
   handlers: KeyState<State, Node>,
   options: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>> = {},
-): OfflineKey<State> {
+): SimulatedKey<State> {
   const { key = OFFLINE, state, time, node, ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
@@ -104,6 +121,7 @@ export function offlineKey<State extends object, Node>(
       const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
       return await memory.send(bytes, "ignore alarm");
     },
+    passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
   };

@@ -55,7 +55,7 @@ export interface TestNode extends AsyncDisposable {
    */
   revokeKey(key: string): Promise<void>;
   /**
-   * Rings a key's alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
+   * Fires a key's earliest alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
    *
    * Throws `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no service
    * takes the alarm.
@@ -78,6 +78,17 @@ export interface TestNode extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+/** The result of `startNode`: a test node that can also fire an alarm by its name. */
+export interface StartedNode extends TestNode {
+  /**
+   * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
+   *
+   * @example
+   * await node.ringNamedAlarm("subscriptions/ann", "renew");
+   */
+  ringNamedAlarm(key: string, name: string): Promise<void>;
+}
+
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
  * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
@@ -87,7 +98,7 @@ export interface TestNode extends AsyncDisposable {
  * const node = await startNode();
  * afterAll(node.stop);
  */
-export async function startNode(options: TestNodeOptions = {}): Promise<TestNode> {
+export async function startNode(options: TestNodeOptions = {}): Promise<StartedNode> {
   const flags = flagsOf(options);
   const env = process.env; // Jest gives each test file a copy, which child processes do not inherit
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
@@ -110,6 +121,11 @@ export async function startNode(options: TestNodeOptions = {}): Promise<TestNode
     async ringAlarm(key) {
       checkText("ringAlarm: key", key);
       await callTestNode(address, "ring-alarm", key);
+    },
+    async ringNamedAlarm(key, name) {
+      checkText("ringNamedAlarm: key", key);
+      checkText("ringNamedAlarm: name", name);
+      await callTestNode(address, `ring-named-alarm?name=${encodeURIComponent(name)}`, key);
     },
     async runSchedule(name) {
       checkText("runSchedule: name", name);

@@ -2,6 +2,13 @@ import { type IncomingMessage, request } from "node:http";
 import { json } from "node:stream/consumers";
 import { type ErrorCode, HedgerowError } from "../client/node.ts";
 
+type Route =
+  | "revoke-leadership"
+  | "revoke-key"
+  | "ring-alarm"
+  | `ring-named-alarm?name=${string}`
+  | "run-schedule";
+
 interface Refusal {
   readonly code: ErrorCode;
   readonly message: string;
@@ -15,7 +22,7 @@ interface Refusal {
  */
 export async function callTestNode<Result = unknown>(
   address: string,
-  route: "revoke-leadership" | "revoke-key" | "ring-alarm" | "run-schedule",
+  route: Route,
   argument = "",
 ): Promise<Result> {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
@@ -28,5 +35,6 @@ export async function callTestNode<Result = unknown>(
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute) throw new HedgerowError(code, message);
   const problem = "the command hedgerow is older than this client";
-  throw new HedgerowError("not_supported", `${problem}: install release 0.6.0 or later`);
+  const release = route.startsWith("ring-named-alarm") ? "0.9.0" : "0.6.0";
+  throw new HedgerowError("not_supported", `${problem}: install release ${release} or later`);
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,8 @@ import (
 
 // Timeout of RevokeLock, as that of a client's calls. The node limits the time of the other calls.
 const revokeTimeout = 10 * time.Second
+
+const namedAlarmRoute = "ring-named-alarm"
 
 // httpClient has a transport of its own, since tests often replace the default one.
 var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -56,8 +59,17 @@ func (n *Node) RevokeKey(key string) {
 //
 // The error is hedgerow.ErrNotFound if the key has no alarm, hedgerow.ErrNoHandler if no service has a handler for it, and
 // hedgerow.ErrHandlerFailed with the error of the attempt. It does not fail the test. Any goroutine may call RingAlarm.
-func (n *Node) RingAlarm(key string) error {
-	response, err := n.post("ring-alarm", key)
+func (n *Node) RingAlarm(key string) error { return n.ring("ring-alarm", key) }
+
+// RingNamedAlarm is like [Node.RingAlarm], for the alarm with this name. It fires no other alarm, even if one is earlier:
+//
+//	err := node.RingNamedAlarm("subscriptions/ann", string(Renew))
+func (n *Node) RingNamedAlarm(key, name string) error {
+	return n.ring(namedAlarmRoute+"?name="+url.QueryEscape(name), key)
+}
+
+func (n *Node) ring(route, key string) error {
+	response, err := n.post(route, key)
 	if err != nil && response.Code != "" {
 		return &hedgerow.Error{Code: response.Code, Message: err.Error()}
 	}
@@ -121,7 +133,11 @@ func (n *Node) post(route, argument string) (body testResponse, err error) {
 		return body, err
 	}
 	if lacksRoute := body.Code == hedgerow.ErrNotFound && body.Details != nil; lacksRoute {
-		return testResponse{}, errors.New("the command hedgerow is older than this client: install release 0.6.0 or later")
+		release := "0.6.0"
+		if strings.HasPrefix(route, namedAlarmRoute) {
+			release = "0.9.0"
+		}
+		return testResponse{}, fmt.Errorf("the command hedgerow is older than this client: install release %s or later", release)
 	}
 	return body, errors.New(body.Message)
 }

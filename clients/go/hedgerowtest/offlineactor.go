@@ -3,6 +3,7 @@ package hedgerowtest
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"testing"
 	"time"
 
@@ -20,6 +21,10 @@ import (
 // another actor. No time passes by itself. It is safe for concurrent use.
 type OfflineActor[T any] struct {
 	key *OfflineKey[T]
+	// nil: calls have no id.
+	id *callID
+	// By id. All results of WithID share the map, under the key's mutex.
+	records map[string]callRecord
 }
 
 // NewOfflineActor returns an actor without an alarm, and by default in its initial state. The test fails if
@@ -28,7 +33,13 @@ func NewOfflineActor[T any](t testing.TB, handlers hedgerow.ActorHandlers[T], op
 	t.Helper()
 	key := newOfflineKey(t, handlers, handlers.Actor, opts)
 	key.isTimeSet = true
-	return &OfflineActor[T]{key}
+	return &OfflineActor[T]{key: key, records: map[string]callRecord{}}
+}
+
+// WithID returns the same actor for a call that takes effect once, like hedgerow.ActorHandle.WithID. The id expires by the
+// actor's time.
+func (a *OfflineActor[T]) WithID(id string, options ...hedgerow.IDOption) *OfflineActor[T] {
+	return &OfflineActor[T]{key: a.key, id: newCallID(id, options), records: a.records}
 }
 
 // Key returns the value of Step.Key.
@@ -40,8 +51,14 @@ func (a *OfflineActor[T]) Send(ctx context.Context, call []byte) (reply []byte, 
 	k := a.key
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.fireDueAlarms()
-	return k.send(ctx, call)
+	if a.id == nil {
+		k.fireDueAlarms()
+		return k.send(ctx, call, math.MaxInt)
+	}
+	return a.runOnce(call, func() ([]byte, error) {
+		k.fireDueAlarms()
+		return k.send(ctx, call, maxRecordedReplyBytes)
+	})
 }
 
 // State returns a copy of the state, like hedgerow.ActorHandle.State. It fires no alarm.
@@ -69,7 +86,13 @@ func (a *OfflineActor[T]) JSON() json.RawMessage { return a.key.JSON() }
 // Time returns the Step.Time of the next step. The option [Time] sets its start.
 func (a *OfflineActor[T]) Time() time.Time { return a.key.Time() }
 
-// Advance moves the actor's time, in whole milliseconds. An alarm that becomes due fires before the next call.
+// PassTime lets time pass, and fires each alarm at its own time, like [OfflineKey.PassTime].
+func (a *OfflineActor[T]) PassTime(duration time.Duration) {
+	a.key.t.Helper()
+	a.key.PassTime(duration)
+}
+
+// Advance moves the actor's time as in an outage, in whole milliseconds. An alarm that becomes due fires before the next call.
 func (a *OfflineActor[T]) Advance(by time.Duration) {
 	a.key.mu.Lock()
 	defer a.key.mu.Unlock()

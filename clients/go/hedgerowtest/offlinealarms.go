@@ -26,12 +26,15 @@ type offlineAlarm struct {
 	time  time.Time
 	// The time that a step gets.
 	reported time.Time
+	// Number of failed attempts.
 	attempts uint32
+	// End of the pause after the last failed attempt. It has no effect until applyPauses.
+	retryTime time.Time
 }
 
 // RingAlarm fires the key's first alarm, by time and then name. It advances the key's time to that of the alarm, if that is
 // later. It returns hedgerow.ErrNotFound without an alarm. After hedgerow.ErrHandlerFailed the alarm stays, and can fire
-// again at once: no pause and no limit of attempts applies.
+// again at once, unless that was its last attempt.
 func (k *OfflineKey[T]) RingAlarm() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -108,26 +111,39 @@ func (k *OfflineKey[T]) fireDueAlarms() {
 		if alarm == nil || isLater(alarm) {
 			continue
 		}
-		if err := k.fire(alarm); err != nil && alarm.name == plainAlarm {
-			k.t.Logf("the due alarm of %q has failed: %v", k.key, err)
-		} else if err != nil {
-			k.t.Logf("the due alarm %q of %q has failed: %v", alarm.name, k.key, err)
+		if err := k.fire(alarm); err != nil {
+			k.t.Logf("%s", k.describeFailure(alarm, err))
 		}
 	}
+}
+
+func (k *OfflineKey[T]) describeFailure(alarm *offlineAlarm, err error) string {
+	return fmt.Sprintf("the due %s has failed: %v", k.titleOf(alarm), err)
+}
+
+func (k *OfflineKey[T]) titleOf(alarm *offlineAlarm) string {
+	if alarm.name == plainAlarm {
+		return fmt.Sprintf("alarm of %q", k.key)
+	}
+	return fmt.Sprintf("alarm %q of %q", alarm.name, k.key)
 }
 
 func (k *OfflineKey[T]) fire(alarm *offlineAlarm) error {
 	if alarm.time.After(k.now) {
 		k.now = alarm.time
 	}
-	alarm.attempts++
 	timeoutMs := k.declared.AlarmTimeoutMs
 	if alarm.name != plainAlarm {
 		timeoutMs = k.declarationOf(alarm.name).GetTimeoutMs()
 	}
 	timeout := cmp.Or(time.Duration(timeoutMs)*time.Millisecond, alarmTimeout)
-	_, err := k.step(context.Background(), timeout, &pb.Delivery{Attempt: alarm.attempts, Step: k.stepInput(alarm)}, alarm)
-	return err
+	result, err := k.callHandler(context.Background(), timeout, &pb.Delivery{Attempt: alarm.attempts + 1, Step: k.stepInput(alarm)})
+	if err != nil {
+		k.countFailure(alarm)
+		return err
+	}
+	k.commit(result.Change, alarm)
+	return nil
 }
 
 // stepInput takes nil for a message.
@@ -175,8 +191,12 @@ func (k *OfflineKey[T]) changeAlarm(change *pb.NamedAlarmChange) {
 	if change.AlarmAtMs == nil && !k.isTimeSet {
 		alarm.reported = time.Now().Add(alarm.delay) // for a handler that compares it with time.Now
 	}
-	if pending := k.alarms[alarm.name]; pending != nil && alarm.name != plainAlarm && alarm.delay == 0 {
-		alarm.attempts = pending.attempts // as on a node, a due time keeps the count
+	// As on a node, a due time keeps the count and the pause of a failing alarm.
+	if before := k.alarms[alarm.name]; before != nil && before.attempts > 0 && alarm.delay == 0 {
+		if before.time.After(alarm.time) { // its pause is applied
+			return
+		}
+		alarm.attempts, alarm.retryTime = before.attempts, before.retryTime
 	}
 	k.alarms[alarm.name] = alarm
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -26,8 +27,8 @@ const (
 )
 
 // OfflineKey runs the steps of one key without a node. It uses the client's own code, so the state passes through JSON
-// between two steps. No time passes by itself, and an alarm fires only by [OfflineKey.RingAlarm] or
-// [OfflineKey.RingNamedAlarm]. It is safe for concurrent use.
+// between two steps. No time passes by itself, and an alarm fires only by [OfflineKey.PassTime],
+// [OfflineKey.RingAlarm] or [OfflineKey.RingNamedAlarm]. It is safe for concurrent use.
 type OfflineKey[T any] struct {
 	t        testing.TB
 	key      string
@@ -104,15 +105,25 @@ func (k *OfflineKey[T]) encode(state any) (*string, error) {
 func (k *OfflineKey[T]) Send(data []byte) ([]byte, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.send(context.Background(), data)
+	return k.send(context.Background(), data, math.MaxInt)
 }
 
-func (k *OfflineKey[T]) send(ctx context.Context, data []byte) ([]byte, error) {
-	return k.step(ctx, messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: k.stepInput(nil)}, nil)
+// send stores nothing if the reply exceeds maxReply, which only a call with an id limits.
+func (k *OfflineKey[T]) send(ctx context.Context, data []byte, maxReply int) ([]byte, error) {
+	result, err := k.callHandler(ctx, messageTimeout, &pb.Delivery{Data: bytes.Clone(data), Attempt: 1, Step: k.stepInput(nil)})
+	if err != nil {
+		return nil, err
+	}
+	if len(result.GetReply()) > maxReply {
+		message := fmt.Sprintf("the reply of a call with an id has over %d bytes: return less", maxReply)
+		return nil, &hedgerow.Error{Code: hedgerow.ErrTooLarge, Message: message}
+	}
+	k.commit(result.Change, nil)
+	return result.GetReply(), nil
 }
 
-// step runs a step, and commits its change as a node does. firing is nil for a message.
-func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, delivery *pb.Delivery, firing *offlineAlarm) ([]byte, error) {
+// callHandler returns a result with a change, or the error that a sender would get.
+func (k *OfflineKey[T]) callHandler(ctx context.Context, timeout time.Duration, delivery *pb.Delivery) (*pb.DeliveryResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	delivery.Kind, delivery.Key = pb.DeliveryKind_DELIVERY_KIND_KEY, k.key
@@ -122,16 +133,19 @@ func (k *OfflineKey[T]) step(ctx context.Context, timeout time.Duration, deliver
 		refusal := hedgerow.Rejection{Code: rejection.Code, Text: rejection.Text}
 		return nil, &hedgerow.Error{Code: hedgerow.ErrRejected, Message: result.GetFailure(), Rejection: refusal}
 	}
-	change := result.Change
-	if change == nil {
+	if result.Change == nil {
 		return nil, &hedgerow.Error{Code: hedgerow.ErrHandlerFailed, Message: result.GetFailure()}
 	}
+	return result, nil
+}
+
+// commit stores a step's change as a node does. firing is nil for a message.
+func (k *OfflineKey[T]) commit(change *pb.StepChange, firing *offlineAlarm) {
 	k.stored = cmp.Or(change.State, k.stored)
 	if change.Delete {
 		k.stored = nil
 	}
 	k.changeAlarms(change, firing)
-	return result.GetReply(), nil
 }
 
 // State returns a copy of the state as the next step would get it, or nil if the key has none. The test fails if the

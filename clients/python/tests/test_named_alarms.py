@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 from attached import attach, attach_node
-from nodes import FULL_TOKEN, LONG, Node, raises, until
+from nodes import BINARY, FULL_TOKEN, LONG, Node, raises, until
 from recording_proxy import Forward, Request, Response, recording_proxy
 from subscriptions import HOUR, AsyncTrial, Subscription
 
 import hedgerow
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow.testing import OfflineActor, OfflineKey
+from hedgerow.testing import OfflineActor, OfflineKey, start_node
 
 NOON = datetime(2030, 1, 2, 12, tzinfo=UTC)
 
@@ -236,3 +236,17 @@ def actor_with(**functions: object) -> object:
 def test_a_wrong_declaration_of_an_alarm_fails_at_once(declare: Callable[[], object], problem: str) -> None:
     with pytest.raises((TypeError, ValueError), match=problem):
         declare()
+
+
+def test_a_test_node_fires_one_name_and_no_earlier_alarm(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HEDGEROW_BINARY", str(BINARY))
+    with (
+        start_node(flags=["--lease", f"{LONG // 2}s"]) as node,
+        hedgerow.attach(node.address, actors=[Subscription], timeout=LONG) as service,
+    ):
+        subscription = service.actor(Subscription, "1")
+        subscription.call(Subscription.start, 2 * HOUR, HOUR, HOUR)
+        node.ring_alarm(subscription.key, Subscription.charge)
+        assert subscription.state().fired == ["charge 1"]
+        with raises("not_found", 'has no alarm "charge"'):
+            node.ring_alarm(subscription.key, "charge")

@@ -154,3 +154,21 @@ def test_an_argument_that_loses_its_zone_gets_one_warning(caplog: pytest.LogCapt
         assert OfflineActor(Show).call(Show.put, holds) == Show(holds)
     (warning,) = caplog.messages
     assert warning.startswith("in the argument 'holds' of Show.put, the field 'a.until' keeps its offset but loses")
+
+
+def test_in_an_event_loop_time_passes_and_a_retry_with_an_id_fires_no_due_alarm() -> None:
+    till = OfflineActor(Till, time=NOON)
+
+    async def main() -> None:
+        assert await till.with_id("1").call_async(Till.add, Sale(amount=2)) == 2
+        till.advance(3600)
+        assert await till.with_id("1").call_async(Till.add, Sale(amount=2)) == 2
+        assert till.state().takings == 2
+        await till.pass_time_async(60)
+        with pytest.raises(RuntimeError, match="await pass_time_async"):
+            till.pass_time(60)
+        with pytest.raises(ValueError, match="delay is -1"):
+            await till.pass_time_async(-1)
+
+    asyncio.run(main())
+    assert (till.state().takings, till.time) == (0, NOON + timedelta(seconds=3660))

@@ -190,3 +190,44 @@ test.each<[object, string]>([
   const handlers = { initial: {}, onMessage() {}, alarms: alarms as never };
   expect(() => offlineKey(handlers)).toThrow(problem);
 });
+
+const Ticker = actor({
+  prefix: "tickers/",
+  initial: { ticks: 0 },
+  methods: {
+    start: method((ticker, step) => {
+      step.setAlarm(10);
+      return ticker.ticks;
+    }),
+  },
+  onAlarm(ticker, step) {
+    ticker.ticks++;
+    step.setAlarm(10);
+  },
+});
+
+test("after an outage, passing time fires the overdue alarm once, and then each on time", async () => {
+  const ticker = offlineActor(Ticker, { time: NOON });
+  await ticker.call.start();
+  ticker.advance(1_000);
+  await ticker.passTime(25);
+  expect([ticker.state.ticks, ticker.time, ticker.alarmTime]).toEqual([
+    3,
+    after(1_025),
+    after(1_030),
+  ]);
+});
+
+test("the retry of a call with an id fires no due alarm", async () => {
+  const ticker = offlineActor(Ticker, { time: NOON });
+  await ticker.with({ id: "1" }).start();
+  ticker.advance(10);
+  expect([await ticker.with({ id: "1" }).start(), ticker.state.ticks]).toEqual([0, 0]);
+  expect(await ticker.with({ id: "2" }).start()).toBe(1);
+});
+
+test.each([-1, 0.5, NaN, 9e15, "1"])("passTime refuses %p", async (ms) => {
+  await expect(offlineActor(Ticker).passTime(ms as number)).rejects.toThrow(
+    "passTime: the duration is invalid",
+  );
+});

@@ -115,3 +115,14 @@ test("invalid arguments are refused", async () => {
   expect(() => offlineKey({ initial: {} } as never)).toThrow("onMessage is undefined");
   await expect(offlineKey(games).send({} as never)).rejects.toThrow("data is an object");
 });
+
+test("passing time fires each alarm, and then the time stands still", async () => {
+  const game = offlineKey(games);
+  await game.send("x");
+  await game.passTime(50_000);
+  const { time } = game;
+  await Bun.sleep(2);
+  expect([game.state?.player, game.time]).toEqual(["o", time]);
+  await game.passTime(10_001);
+  expect(game.state?.player).toBe("x");
+});

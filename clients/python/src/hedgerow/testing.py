@@ -13,11 +13,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
 from ._actors.offline_actor import OfflineActor
 from ._arguments import check_type, texts_of
 from ._cluster import Cluster, connect
 from ._errors import HedgerowError
+from ._states.named_alarms import Alarm, any_name_of
 from ._states.offline_key import OfflineKey
 from ._types import RunInfo
 
@@ -59,17 +61,18 @@ class Node:
         check_type(str, key=key)
         self._post("test/revoke-key", key)
 
-    def ring_alarm(self, key: str) -> None:
-        """Runs one attempt of a key's earliest alarm now, whatever its time, and returns after the step's commit.
+    def ring_alarm(self, key: str, alarm: Alarm[Any, object] | str | None = None) -> None:
+        """Runs one attempt of `alarm`, or else of the key's earliest alarm, now. Returns after the step's commit.
 
-        Raises `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no
-        attached service has the alarm's handler. With asyncio, call it by `asyncio.to_thread`.
+        Raises `not_found` if the key has no such alarm, `handler_failed` with the attempt's error, and `no_handler` if
+        no attached service has the alarm's handler. With asyncio, call it by `asyncio.to_thread`.
 
         Example:
             node.ring_alarm("games/7")
+            node.ring_alarm("subscriptions/ann", Subscription.renew)
         """
         check_type(str, key=key)
-        self._post("test/ring-alarm", key)
+        self._post("test/ring-alarm" if alarm is None else f"test/ring-named-alarm?name={any_name_of(alarm)}", key)
 
     def run_schedule(self, name: str) -> RunInfo:
         """Runs a schedule's job once, now, and returns the run when it has its `outcome`. A failed job is no error.
@@ -103,7 +106,8 @@ class Node:
         # The errors of the routes for tests have no details.
         if path.startswith("test/") and error["code"] == "not_found" and "details" in error:
             problem = "the command hedgerow is older than this client"
-            raise HedgerowError("not_supported", f"{problem}: install release 0.6.0 or later")
+            release = "0.9.0" if path.startswith("test/ring-named-alarm") else "0.6.0"
+            raise HedgerowError("not_supported", f"{problem}: install release {release} or later")
         raise HedgerowError(error["code"], error["message"])
 
 

@@ -1,30 +1,26 @@
 """One actor for tests, without a node."""
 
 import asyncio
+import copy
 import inspect
-from collections.abc import Iterator
-from contextlib import contextmanager
-from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, cast
+import math
+from datetime import UTC, datetime
+from typing import Any, Generic, Self, cast
 
-from .._arguments import Seconds, seconds_of
-from .._errors import HandlerFailedError
-from .._log import logger
+from .._arguments import Seconds
 from .._states.named_alarms import Alarm
 from .._states.offline_key import OfflineKey
 from .declaration import declaration_of
 from .decorators import Actor, Arguments, CalledMethod, Result
 from .dispatch import translating_refusals
-
-_MAX_ADVANCE = 100 * 365 * 86_400
-"""Seconds. It exceeds the longest delay of an alarm."""
+from .offline_calls import MAX_RECORDED_REPLY_BYTES, OfflineCalls, OfflineId, offline_id_of
 
 
 class OfflineActor(Generic[Actor]):
     """Runs one actor without a node, through the same JSON and with the same errors as an `ActorHandle`.
 
-    Its time stands still until the test moves it. `call` and `ring_alarm` run async methods on a new event loop. In an
-    async test, await `call_async` and `ring_alarm_async`.
+    Its time stands still until the test moves it. `call`, `pass_time` and `ring_alarm` run async methods on a new event
+    loop. In an async test, await `call_async`, `pass_time_async` and `ring_alarm_async`.
 
     Example:
         auction = hedgerow.testing.OfflineActor(Auction)
@@ -55,6 +51,20 @@ class OfflineActor(Generic[Actor]):
         """The actor's prefix and id."""
         time = datetime.now(UTC).replace(microsecond=0) if time is None else time
         self._offline: Any = OfflineKey(self._actor.key_state, key=self.key, state=state, node=node, time=time)
+        self._calls = OfflineCalls(self.key, lambda: self.time)
+        self._id: OfflineId | None = None
+
+    def with_id(self, id: str, ttl: Seconds | None = None) -> Self:
+        """Returns the same actor for a call that takes effect once, as `ActorHandle.with_id` does.
+
+        The id expires by the actor's `time`.
+
+        Example:
+            subscription.with_id("event-1").call(Subscription.start)
+        """
+        actor = copy.copy(self)
+        actor._id = offline_id_of(id, ttl)
+        return actor
 
     @property
     def time(self) -> datetime:
@@ -100,12 +110,37 @@ class OfflineActor(Generic[Actor]):
         return cast(datetime | None, self._offline.alarm_time_of(alarm))
 
     def advance(self, delay: Seconds) -> None:
-        """Moves `time` forward. An alarm that becomes due fires at the next `call` or `ring_alarm`.
+        """Moves `time` forward, as in an outage. An alarm that becomes due fires at the next `call` or `ring_alarm`.
 
         Example:
             auction.advance(timedelta(minutes=5))
         """
-        self.time += timedelta(seconds=seconds_of("delay", delay, 0, _MAX_ADVANCE))
+        self.time = self._offline._time_after(delay)
+
+    def pass_time(self, delay: Seconds) -> None:
+        """Lets time pass without waiting. Each alarm fires at its own time, and so do those that it sets.
+
+        A failed attempt is logged, and retried after its pause, without jitter, until the alarm has used up its
+        `attempts`. Raises RuntimeError for a chain of alarms that does not end: after 100,000 attempts, or 10,000 in
+        which no time passes.
+
+        Example:
+            subscription.pass_time(timedelta(days=365))
+        """
+        if self._actor.key_state._is_async:
+            _check_no_loop("pass_time")
+            asyncio.run(self._offline.pass_time(delay))
+        else:
+            self._offline.pass_time(delay)
+
+    async def pass_time_async(self, delay: Seconds) -> None:
+        """The same as `pass_time`, on the running event loop.
+
+        Example:
+            await subscription.pass_time_async(timedelta(days=365))
+        """
+        if inspect.isawaitable(passing := self._offline.pass_time(delay)):
+            await passing
 
     def call(
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
@@ -121,12 +156,12 @@ class OfflineActor(Generic[Actor]):
             _check_no_loop("call")
             return asyncio.run(self.call_async(method, *args, **kwargs))
         declared = self._actor.method_of(method)
-        message = declared.encode_call(args, kwargs)
-        for name in self._offline._due_alarms():
-            with self._logging_failure(name):
-                self._offline._ring(name)
         with translating_refusals(self.key):
-            return cast(Result, declared.decode_result(self.key, self._offline.send(message)))
+            with self._calls.recording(self._id, declared.encode_call(args, kwargs, is_stable=bool(self._id))) as call:
+                if call.reply is None:
+                    self._offline._ring_each(self._offline._due_alarms())
+                    call.reply = self._offline._run(call.message.encode(), max_reply=self._max_reply)
+            return cast(Result, declared.decode_result(self.key, call.reply))
 
     async def call_async(
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
@@ -139,18 +174,18 @@ class OfflineActor(Generic[Actor]):
         if not self._actor.key_state._is_async:
             return self.call(method, *args, **kwargs)
         declared = self._actor.method_of(method)
-        message = declared.encode_call(args, kwargs)
-        for name in self._offline._due_alarms():
-            with self._logging_failure(name):
-                await self._offline._ring(name)
         with translating_refusals(self.key):
-            return cast(Result, declared.decode_result(self.key, await self._offline.send(message)))
+            with self._calls.recording(self._id, declared.encode_call(args, kwargs, is_stable=bool(self._id))) as call:
+                if call.reply is None:
+                    await self._offline._ring_each_async(self._offline._due_alarms())
+                    call.reply = await self._offline._run_async(call.message.encode(), max_reply=self._max_reply)
+            return cast(Result, declared.decode_result(self.key, call.reply))
 
     def ring_alarm(self, alarm: Alarm[Actor, object] | str | None = None) -> None:
         """Runs one attempt of `alarm`, or else of the earliest alarm, and stores its changes.
 
         `time` advances to the alarm's, if that is later. Raises `NotFoundError` if the actor has no such alarm. After a
-        `HandlerFailedError` the alarm is still pending, without a pause or a limit of attempts.
+        `HandlerFailedError` the alarm is still pending, without a pause, unless that was its last attempt.
 
         Example:
             auction.ring_alarm()
@@ -171,13 +206,9 @@ class OfflineActor(Generic[Actor]):
         if inspect.isawaitable(attempt := self._offline.ring_alarm(alarm)):
             await attempt
 
-    @contextmanager
-    def _logging_failure(self, name: str) -> Iterator[None]:
-        try:
-            yield
-        except HandlerFailedError as error:
-            alarm = f"the due alarm {name}".rstrip()
-            logger.warning("%s of %r has failed: %s", alarm, self.key, error.message, exc_info=error.__cause__)
+    @property
+    def _max_reply(self) -> float:
+        return math.inf if self._id is None else MAX_RECORDED_REPLY_BYTES
 
 
 def _check_no_loop(name: str) -> None:

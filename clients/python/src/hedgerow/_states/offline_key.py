@@ -3,41 +3,36 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, cast, overload
 
-from .._arguments import bytes_of, check_aware, check_text
-from .._errors import HedgerowError, message_of
+from .._arguments import Seconds, bytes_of, check_aware, check_text, seconds_of
+from .._errors import HandlerFailedError, HedgerowError, message_of
 from .._from_wire import time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
+from .._log import logger
 from .._rejected import rejection_of
 from .._types import Event
 from .key_state import KeyState, State
 from .named_alarms import Alarm, any_name_of
+from .offline_alarms import AttemptBudget, OfflineAlarms, PendingAlarm
 from .step import PLAIN_ALARM
 from .step_runner import StepRequest, StepResult, StepRunner
 from .versions import NewerStateError
 
-
-@dataclass
-class _PendingAlarm:
-    name: str
-    delay: float
-    time: datetime
-    shown_time: datetime
-    """For `step.alarm_time`. Until a test sets the key's time, a delay counts from the real time, as in 0.6.0."""
-    attempts: int = 0
+_MAX_DELAY = 100 * 365 * 86_400
+"""Seconds. It exceeds the longest delay of an alarm."""
 
 
 class OfflineKey(Generic[State, Event]):
     """Runs the steps of one key without a node, through the same JSON as an attached process.
 
-    An alarm fires only by `ring_alarm`. With async handlers, await `send` and `ring_alarm`. A call during
+    An alarm fires only by `ring_alarm` and `pass_time`. With async handlers, await these and `send`. A call during
     another step raises RuntimeError.
 
     Example:
@@ -72,7 +67,7 @@ class OfflineKey(Generic[State, Event]):
         self._runner = StepRunner(key_state)
         self._stored = state if state is None or isinstance(state, str) else self._json.dump(key, state)
         self._alarm_names = key_state._alarms.keys()
-        self._alarms: dict[str, _PendingAlarm] = {}
+        self._alarms = OfflineAlarms({name: each._alarm_policy for name, each in key_state._alarms.items()})
         self._turn = threading.Lock()
         self._time: datetime | None = None
         self._is_time_set = False
@@ -101,12 +96,12 @@ class OfflineKey(Generic[State, Event]):
     @property
     def alarm_in(self) -> float | None:
         """The delay of the alarm without a name in seconds, as given to `set_alarm`. None if it is not pending."""
-        return None if (alarm := self._alarms.get(PLAIN_ALARM)) is None else alarm.delay
+        return None if (alarm := self._alarms.pending.get(PLAIN_ALARM)) is None else alarm.delay
 
     @property
     def alarm_time(self) -> datetime | None:
         """The time of the alarm without a name. None if it is not pending."""
-        return None if (alarm := self._alarms.get(PLAIN_ALARM)) is None else alarm.time
+        return None if (alarm := self._alarms.pending.get(PLAIN_ALARM)) is None else alarm.time
 
     def alarm_time_of(self, alarm: Alarm[State, object] | str) -> datetime | None:
         """Returns the time of a named alarm, or None if it is not pending. Raises ValueError for an undeclared one.
@@ -114,7 +109,7 @@ class OfflineKey(Generic[State, Event]):
         Example:
             assert key.alarm_time_of(forfeit) == key.time + timedelta(minutes=5)
         """
-        return None if (pending := self._alarms.get(self._declared_name_of(alarm))) is None else pending.time
+        return None if (pending := self._alarms.pending.get(self._declared_name_of(alarm))) is None else pending.time
 
     @overload
     def send(self: OfflineKey[Any, threading.Event], data: bytes | str) -> bytes: ...
@@ -140,24 +135,77 @@ class OfflineKey(Generic[State, Event]):
         """Runs one attempt of `alarm`, or else of the earliest alarm, and stores its changes.
 
         `time` advances to the alarm's, if that is later. Raises `NotFoundError` if the key has no such alarm. After a
-        `HandlerFailedError` the alarm is still pending.
+        `HandlerFailedError` the alarm is still pending, unless that was its last attempt.
 
         Example:
             key.ring_alarm()
         """
         return self._ring(None if alarm is None else self._declared_name_of(alarm))
 
+    @overload
+    def pass_time(self: OfflineKey[Any, threading.Event], delay: Seconds) -> None: ...
+    @overload
+    def pass_time(self: OfflineKey[Any, asyncio.Event], delay: Seconds) -> Coroutine[Any, Any, None]: ...
+    def pass_time(self, delay: Seconds) -> object:
+        """Lets time pass without waiting, and fires each alarm at its own time. `OfflineActor.pass_time` has the rules.
+
+        Example:
+            key.pass_time(timedelta(days=1))
+        """
+        names = self._alarms_until(self._time_after(delay))
+        if self._is_async:
+            return self._ring_each_async(names)
+        self._ring_each(names)
+        return None
+
+    def _time_after(self, delay: Seconds) -> datetime:
+        return self.time + timedelta(seconds=seconds_of("delay", delay, 0, _MAX_DELAY))
+
     def _ring(self, name: str | None) -> Any:
         return self._run_async(None, name) if self._is_async else self._run(None, name)
 
+    def _ring_each(self, names: Iterator[str]) -> None:
+        logged: set[str] = set()
+        for name in names:
+            with self._logging_failure(name, logged):
+                self._run(None, name)
+
+    async def _ring_each_async(self, names: Iterator[str]) -> None:
+        logged: set[str] = set()
+        for name in names:
+            with self._logging_failure(name, logged):
+                await self._run_async(None, name)
+
+    @contextmanager
+    def _logging_failure(self, name: str, logged: set[str]) -> Iterator[None]:
+        """Logs each different failure once."""
+        try:
+            yield
+        except HandlerFailedError as error:
+            if (failure := f"{name} {error.message}") not in logged:
+                logged.add(failure)
+                alarm = f"the due alarm {name}".rstrip()
+                logger.warning("%s of %r has failed: %s", alarm, self._key, error.message, exc_info=error.__cause__)
+
     def _due_alarms(self) -> Iterator[str]:
         """Yields the names of the alarms that are due now, unless the step of an earlier one moves them."""
-        for name in [each.name for each in self._alarms_in_order() if each.time <= self.time]:
-            if (alarm := self._alarms.get(name)) and alarm.time <= self.time:
+        for name in [each.name for each in self._alarms.in_order() if each.time <= self.time]:
+            if (alarm := self._alarms.pending.get(name)) and alarm.time <= self.time:
                 yield name
 
-    def _alarms_in_order(self) -> list[_PendingAlarm]:
-        return sorted(self._alarms.values(), key=lambda alarm: (alarm.time, alarm.name))
+    def _alarms_until(self, end: datetime) -> Iterator[str]:
+        """Yields the alarm's name for each attempt up to `end`, and then moves the time there."""
+        self.time = min(self.time, end)  # the time stands still from now on
+        budget = AttemptBudget()
+        while True:
+            self._alarms.apply_pauses()
+            alarm = next((each for each in self._alarms.in_order() if each.time <= end), None)
+            if alarm is None:
+                break
+            named = f" {alarm.name!r}" if alarm.name else ""
+            budget.spend(f"the alarm{named} of {self._key!r}", max(alarm.time, self.time))
+            yield alarm.name
+        self.time = end
 
     def _declared_name_of(self, alarm: Alarm[State, object] | str) -> str:
         """A test would take a wrong name for an alarm that is not pending."""
@@ -165,61 +213,76 @@ class OfflineKey(Generic[State, Event]):
             raise ValueError(f"{self._key!r} declares no alarm {name!r}: correct the name")
         return name
 
-    def _pending_alarm(self, name: str | None) -> _PendingAlarm:
+    def _pending_alarm(self, name: str | None) -> PendingAlarm:
         """Without a name it is the earliest."""
-        for alarm in self._alarms_in_order():
+        for alarm in self._alarms.in_order():
             if name in (None, alarm.name):
                 return alarm
         problem = f"{self._key!r} has no alarm {name!r}" if name else f"{self._key!r} has no alarm"
         raise HedgerowError("not_found", f"{problem}: send a message whose step sets one")
 
-    def _run(self, data: bytes | None, alarm_name: str | None = None) -> bytes | None:
-        with self._step(data, alarm_name, threading.Event()) as request:
-            return self._commit(request, self._runner.run(request))
+    def _run(self, data: bytes | None, alarm_name: str | None = None, max_reply: float = math.inf) -> bytes | None:
+        with self._turn_of(data, alarm_name, threading.Event()) as request:
+            with self._translating_errors(request):
+                result = self._runner.run(request)
+                reply = _reply_of(result)
+            return self._commit(request, reply, result.change, max_reply)
 
-    async def _run_async(self, data: bytes | None, alarm_name: str | None = None) -> bytes | None:
-        with self._step(data, alarm_name, asyncio.Event()) as request:
-            return self._commit(request, await self._runner.run_async(request))
+    async def _run_async(
+        self, data: bytes | None, alarm_name: str | None = None, max_reply: float = math.inf
+    ) -> bytes | None:
+        with self._turn_of(data, alarm_name, asyncio.Event()) as request:
+            with self._translating_errors(request):
+                result = await self._runner.run_async(request)
+                reply = _reply_of(result)
+            return self._commit(request, reply, result.change, max_reply)
 
     @contextmanager
-    def _step(self, data: bytes | None, alarm_name: str | None, lost: object) -> Iterator[StepRequest]:
-        """Takes the key's turn, and translates the errors of the block into those of a sender."""
+    def _turn_of(self, data: bytes | None, alarm_name: str | None, lost: object) -> Iterator[StepRequest]:
+        """Takes the key's turn, and counts an error of the block as a failed attempt of the alarm."""
         firing = self._pending_alarm(alarm_name) if data is None else None
         if not self._turn.acquire(blocking=False):
             raise RuntimeError(f"a step of {self._key!r} is running: wait for its end")
         attempt, name = 1, PLAIN_ALARM
         if firing is not None:
-            firing.attempts += 1
-            attempt, name = firing.attempts, firing.name
+            attempt, name = firing.attempts + 1, firing.name
             if firing.time > self.time:
                 self._time = firing.time
-        times = {each.name: each.shown_time for each in self._alarms.values() if each is not firing}
+        times = {each.name: each.shown_time for each in self._alarms.pending.values() if each is not firing}
         alarm_time = times.pop(PLAIN_ALARM, None)
         try:
             yield StepRequest(
                 self._key, self._stored, data, attempt, alarm_time, lost, self._get_node, self.time, name, times
             )
-        except NewerStateError as error:
-            raise HedgerowError("no_handler", str(error)) from None
-        except Exception as error:
-            if (rejection := rejection_of(error)) and data is not None:
-                raise HedgerowError("rejected", str(rejection)) from error
-            raise HedgerowError("handler_failed", message_of(error)) from error
+        except BaseException:
+            if firing is not None:
+                self._alarms.count_failure(firing, self.time)
+            raise
         finally:
             self._turn.release()
 
-    def _commit(self, request: StepRequest, result: StepResult) -> bytes | None:
+    @contextmanager
+    def _translating_errors(self, request: StepRequest) -> Iterator[None]:
+        """Raises the errors of the block as a sender would get them."""
         try:
-            reply, change = bytes_of_reply(result.reply), result.change
-        except TypeError as problem:
-            raise TypeError(f"the handler has a bad reply: {problem}") from None
+            yield
+        except NewerStateError as error:
+            raise HedgerowError("no_handler", str(error)) from None
+        except Exception as error:
+            if (rejection := rejection_of(error)) and request.data is not None:
+                raise HedgerowError("rejected", str(rejection)) from error
+            raise HedgerowError("handler_failed", message_of(error)) from error
+
+    def _commit(self, request: StepRequest, reply: bytes, change: pb.StepChange, max_reply: float) -> bytes | None:
+        if len(reply) > max_reply:
+            raise HedgerowError("too_large", f"the reply of a call with an id has over {max_reply} bytes: return less")
         if change.delete:
             self._stored = None
-            self._alarms.clear()
+            self._alarms.pending.clear()
         elif change.has_field("state"):
             self._stored = change.state
         if request.data is None:
-            self._alarms.pop(request.alarm_name, None)
+            self._alarms.pending.pop(request.alarm_name, None)
         now = request.time or self.time
         self._change_alarm(PLAIN_ALARM, change, now)
         for each in () if change.named_alarms is None else change.named_alarms.changes:
@@ -228,19 +291,23 @@ class OfflineKey(Generic[State, Event]):
 
     def _change_alarm(self, name: str, change: pb.StepChange | pb.NamedAlarmChange, now: datetime) -> None:
         if change.cancel_alarm:
-            self._alarms.pop(name, None)
+            self._alarms.pending.pop(name, None)
         if not change.has_field("alarm_in_ms"):
             return
         delay = timedelta(milliseconds=change.alarm_in_ms)
         time, shown_time = now + delay, (now if self._is_time_set else datetime.now(UTC)) + delay
         if change.has_field("alarm_at_ms"):
             time = shown_time = max(now, time_of_ms(change.alarm_at_ms))
-        # As on a node, a due time keeps the count of a named alarm's attempts.
-        replaced = self._alarms.get(name) if name != PLAIN_ALARM and not delay else None
-        attempts = 0 if replaced is None else replaced.attempts
-        self._alarms[name] = _PendingAlarm(name, delay.total_seconds(), time, shown_time, attempts)
+        self._alarms.set(PendingAlarm(name, delay.total_seconds(), time, shown_time))
 
     def _get_node(self) -> object:
         if self._node is None:
             raise RuntimeError("an offline actor or key has no step.node: pass a mock as node, or use start_node")
         return self._node
+
+
+def _reply_of(result: StepResult) -> bytes:
+    try:
+        return bytes_of_reply(result.reply)
+    except TypeError as problem:
+        raise TypeError(f"the handler has a bad reply: {problem}") from None

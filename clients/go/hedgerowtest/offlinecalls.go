@@ -1,0 +1,99 @@
+package hedgerowtest
+
+// The calls with an id of an OfflineActor.
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+// A node's defaults and limits.
+const (
+	defaultIDTTL          = 24 * time.Hour
+	maxIDTTL              = 3650 * 24 * time.Hour
+	maxIDBytes            = 256
+	maxRecordedReplyBytes = 64 << 10
+)
+
+type callID struct {
+	id  string
+	ttl time.Duration
+}
+
+func newCallID(id string, options []hedgerow.IDOption) *callID {
+	var request pb.SendToOwnerOnceRequest
+	for _, option := range options {
+		option(&request)
+	}
+	if request.IdTtl == nil {
+		return &callID{id, defaultIDTTL}
+	}
+	return &callID{id, request.IdTtl.AsDuration()}
+}
+
+// check returns the errors of a node.
+func (c *callID) check() error {
+	switch {
+	case c.id == "":
+		return &hedgerow.Error{Code: hedgerow.ErrInvalidArgument, Message: "the call's id is empty: give at least one character"}
+	case len(c.id) > maxIDBytes:
+		return &hedgerow.Error{Code: hedgerow.ErrTooLarge, Message: fmt.Sprintf("the call's id has over %d bytes: give a shorter one", maxIDBytes)}
+	case c.ttl < time.Second || c.ttl > maxIDTTL:
+		return &hedgerow.Error{Code: hedgerow.ErrInvalidArgument, Message: fmt.Sprintf("the id's ttl is %v: give 1 second to 3,650 days", c.ttl)}
+	}
+	return nil
+}
+
+// callRecord is the result of a call with an id. It outlasts a deletion of the actor.
+type callRecord struct {
+	message   any
+	reply     []byte
+	rejection error
+	expiry    time.Time
+}
+
+// runOnce returns the result of the first call with the actor's id. It calls run if there is none.
+func (a *OfflineActor[T]) runOnce(call []byte, run func() ([]byte, error)) ([]byte, error) {
+	if err := a.id.check(); err != nil {
+		return nil, err
+	}
+	message := valueOf(call)
+	record, found := a.records[a.id.id]
+	if !found || !record.expiry.After(a.key.now) {
+		reply, err := run()
+		if err != nil && !isRecorded(err) {
+			return nil, err
+		}
+		record = callRecord{message, reply, err, a.key.now.Add(a.id.ttl)}
+		a.records[a.id.id] = record
+	}
+	if !reflect.DeepEqual(record.message, message) {
+		problem := fmt.Sprintf("%q has already handled a call with the id %q and other data", a.key.key, a.id.id)
+		return nil, &hedgerow.Error{Code: hedgerow.ErrConflict, Message: problem + ": retry with that call's data for its result"}
+	}
+	return bytes.Clone(record.reply), record.rejection
+}
+
+// isRecorded reports whether the error is the method's own rejection. A reserved code means an invalid call.
+func isRecorded(err error) bool {
+	var failure *hedgerow.Error
+	return errors.As(err, &failure) && failure.Code == hedgerow.ErrRejected && !strings.HasPrefix(failure.Rejection.Code, "hedgerow.")
+}
+
+// valueOf lets the order of fields and white space make no difference, as on a node.
+func valueOf(call []byte) (value any) {
+	decoder := json.NewDecoder(bytes.NewReader(call))
+	decoder.UseNumber()
+	if decoder.Decode(&value) != nil {
+		return bytes.Clone(call) // the step refuses it
+	}
+	return value
+}

@@ -1,0 +1,49 @@
+package hedgerowtest
+
+// The retries of an OfflineKey's alarms.
+
+import (
+	"cmp"
+	"time"
+)
+
+// A node's defaults.
+const (
+	plainAttempts       = 10
+	defaultFirstPause   = time.Second
+	defaultLongestPause = 10 * time.Minute
+)
+
+// countFailure removes the alarm if that was its last attempt.
+func (k *OfflineKey[T]) countFailure(alarm *offlineAlarm) {
+	declared := k.declarationOf(alarm.name) // nil for the alarm without a name
+	first := cmp.Or(time.Duration(declared.GetFirstPauseMs())*time.Millisecond, defaultFirstPause)
+	longest := cmp.Or(time.Duration(declared.GetLongestPauseMs())*time.Millisecond, max(defaultLongestPause, first))
+	alarm.attempts++
+	alarm.retryTime = k.now.Add(pauseAfter(alarm.attempts, first, longest))
+	limit := declared.GetAttempts()
+	if alarm.name == plainAlarm {
+		limit = plainAttempts
+	}
+	if alarm.attempts == limit {
+		delete(k.alarms, alarm.name)
+	}
+}
+
+// pauseAfter has no jitter.
+func pauseAfter(attempt uint32, first, longest time.Duration) time.Duration {
+	pause := first
+	for ; attempt > 1 && pause < longest; attempt-- {
+		pause *= 2
+	}
+	return min(pause, longest)
+}
+
+// applyPauses moves each failing alarm to the end of its pause, as a node does at the failure.
+func (k *OfflineKey[T]) applyPauses() {
+	for _, alarm := range k.alarms {
+		if alarm.retryTime.After(alarm.time) {
+			alarm.time, alarm.reported = alarm.retryTime, alarm.retryTime
+		}
+	}
+}

@@ -1,0 +1,92 @@
+"""The alarms of an offline key, under a node's rules."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from .named_alarms import AlarmPolicy
+from .step import PLAIN_ALARM
+
+_PLAIN_POLICY = AlarmPolicy(PLAIN_ALARM, 10, None, None, None)
+_FIRST_PAUSE_MS = 1_000
+_LONGEST_PAUSE_MS = 600_000
+_MAX_DOUBLINGS = 31
+"""After so many, even 1 ms exceeds any longest pause."""
+_MAX_ATTEMPTS = 100_000
+"""In one call of `pass_time`. An alarm that fails for a year has 52,569 with the default pauses."""
+_MAX_ATTEMPTS_AT_ONCE = 10_000
+"""In a row, between which no time passes."""
+
+
+@dataclass
+class PendingAlarm:
+    name: str
+    delay: float
+    time: datetime
+    shown_time: datetime
+    """For `step.alarm_time`. Until a test sets the key's time, a delay counts from the real time, as in 0.6.0."""
+    attempts: int = 0
+    """Number of failed attempts."""
+    retry_time: datetime | None = None
+    """End of the pause after the last failed attempt. It has no effect until `apply_pauses`."""
+
+
+class OfflineAlarms:
+    def __init__(self, policies: Mapping[str, AlarmPolicy]) -> None:
+        self._policies = policies
+        self.pending: dict[str, PendingAlarm] = {}
+
+    def in_order(self) -> list[PendingAlarm]:
+        return sorted(self.pending.values(), key=lambda alarm: (alarm.time, alarm.name))
+
+    def set(self, alarm: PendingAlarm) -> None:
+        """A due time keeps the count and the pause of a failing alarm."""
+        before = self.pending.get(alarm.name)
+        if before is not None and before.attempts > 0 and not alarm.delay:
+            if before.time > alarm.time:  # its pause is applied
+                return
+            alarm.attempts, alarm.retry_time = before.attempts, before.retry_time
+        self.pending[alarm.name] = alarm
+
+    def count_failure(self, alarm: PendingAlarm, now: datetime) -> None:
+        """Removes the alarm if that was its last attempt."""
+        policy = self._policies.get(alarm.name, _PLAIN_POLICY)
+        alarm.attempts += 1
+        alarm.retry_time = now + _pause_after(policy, alarm.attempts)
+        if alarm.attempts >= (policy.attempts or math.inf):
+            del self.pending[alarm.name]
+
+    def apply_pauses(self) -> None:
+        """Moves each failing alarm to the end of its pause, as a node does at the failure."""
+        for alarm in self.pending.values():
+            if alarm.retry_time is not None and alarm.retry_time > alarm.time:
+                alarm.time = alarm.shown_time = alarm.retry_time
+
+
+def _pause_after(policy: AlarmPolicy, attempt: int) -> timedelta:
+    """Without jitter."""
+    first_ms = policy.first_pause_ms or _FIRST_PAUSE_MS
+    longest_ms = policy.longest_pause_ms or max(_LONGEST_PAUSE_MS, first_ms)
+    return timedelta(milliseconds=min(longest_ms, first_ms << min(attempt - 1, _MAX_DOUBLINGS)))
+
+
+class AttemptBudget:
+    """Ends a call of `pass_time` whose chain of alarms would never end."""
+
+    def __init__(self) -> None:
+        self._attempts = 0
+        self._attempts_at_once = 0
+        self._last_time: datetime | None = None
+
+    def spend(self, title: str, time: datetime) -> None:
+        """Counts an attempt of the alarm with this title at this time. Raises RuntimeError beyond the limits."""
+        self._attempts += 1
+        self._attempts_at_once = self._attempts_at_once + 1 if time == self._last_time else 1
+        self._last_time = time
+        if self._attempts_at_once > _MAX_ATTEMPTS_AT_ONCE:
+            problem = f"{title} is still due after {_MAX_ATTEMPTS_AT_ONCE} attempts in which no time has passed"
+            raise RuntimeError(f"{problem}: end the chain of alarms, or give it a delay")
+        if self._attempts > _MAX_ATTEMPTS:
+            problem = f"{title} is still due after {_MAX_ATTEMPTS} attempts"
+            raise RuntimeError(f"{problem}: end the chain of alarms, or let less time pass in one call")

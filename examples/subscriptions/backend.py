@@ -1,6 +1,8 @@
 """The service's other systems: a payment service at CHARGES_URL, and the table of schema.sql at DATABASE_URL."""
 
 import os
+from http import HTTPStatus
+from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import psycopg
@@ -14,12 +16,23 @@ SAVE_ROW = """
     WHERE subscriptions.revision < excluded.revision"""
 
 
-async def charge(idempotency_key: str) -> None:
-    """Charges one month. Raises if the card is declined."""
+async def charge(idempotency_key: str) -> bool:
+    """Charges one month. Returns False if the card is declined, and raises if the outcome is unknown."""
     request = Request(os.environ["CHARGES_URL"], headers={"Idempotency-Key": idempotency_key}, method="POST")
-    await hedgerow.to_thread(lambda: urlopen(request, timeout=10).close())
+    try:
+        await hedgerow.to_thread(lambda: urlopen(request, timeout=10).close())
+    except HTTPError as error:
+        if error.code == HTTPStatus.PAYMENT_REQUIRED:
+            return False
+        raise
+    return True
 
 
 async def save_row(key: str, status: str, revision: int) -> None:
     async with await psycopg.AsyncConnection.connect(os.environ["DATABASE_URL"]) as db:  # or from your pool
         await db.execute(SAVE_ROW, [key, status, revision])
+
+
+async def delete_row(key: str) -> None:
+    async with await psycopg.AsyncConnection.connect(os.environ["DATABASE_URL"]) as db:
+        await db.execute("DELETE FROM subscriptions WHERE key = %s", [key])

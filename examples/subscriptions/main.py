@@ -24,7 +24,7 @@ class Checkout(BaseModel):
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncGenerator[dict[str, hedgerow.AsyncCluster]]:
-    async with hedgerow.attach_async(SERVER, actors=[Subscription]) as cluster:
+    async with hedgerow.attach_async(SERVER, actors=[Subscription], background=True) as cluster:
         yield {"cluster": cluster}
 
 

@@ -9,7 +9,8 @@ import backend
 import hedgerow
 
 Step = hedgerow.Step[asyncio.Event]
-MONTH = timedelta(days=30)
+DAY = timedelta(days=1)
+MONTH = 30 * DAY
 
 
 @hedgerow.actor("subscriptions/")
@@ -20,6 +21,8 @@ class Subscription:
     referrer: str = ""
     paid_months: int = 0
     free_months: int = 0
+    declines: int = 0
+    rejected_rewards: int = 0
 
     @hedgerow.method
     async def start(self, step: Step, referrer: str) -> None:
@@ -27,11 +30,20 @@ class Subscription:
             raise hedgerow.Rejected("already_started")
         self.referrer = referrer
         self.set_status(step, "trial")
-        step.set_alarm(timedelta(days=14), Subscription.renew)
+        step.set_alarm(14 * DAY, Subscription.renew)
 
     @hedgerow.method
     async def add_free_month(self, step: Step) -> None:
+        if self.status not in ("trial", "active"):
+            raise hedgerow.Rejected(self.status)
         self.free_months += 1
+
+    @hedgerow.method
+    async def close(self, step: Step) -> None:
+        for alarm in (Subscription.renew, Subscription.charge, Subscription.suspend):
+            step.cancel_alarm(alarm)
+        self.set_status(step, "closed")
+        step.set_alarm(MONTH, Subscription.remove)  # long after the last write of the row
 
     @hedgerow.alarm
     async def renew(self, step: Step) -> None:
@@ -40,11 +52,14 @@ class Subscription:
             step.set_alarm(MONTH, Subscription.renew)
         else:
             step.set_alarm(0, Subscription.charge)
-            step.set_alarm(timedelta(days=7), Subscription.suspend)
+            step.set_alarm(7 * DAY, Subscription.suspend)
 
     @hedgerow.alarm(longest_pause=3600)
     async def charge(self, step: Step) -> None:
-        await backend.charge(idempotency_key=f"{step.key}/{self.paid_months}")
+        if not await backend.charge(idempotency_key=f"{step.key}/{self.paid_months}/{self.declines}"):
+            self.declines += 1  # tomorrow's charge gets a new key
+            step.set_alarm(DAY, Subscription.charge)
+            return
         self.paid_months += 1
         self.set_status(step, "active")
         step.cancel_alarm(Subscription.suspend)
@@ -54,12 +69,22 @@ class Subscription:
 
     @hedgerow.alarm
     async def suspend(self, step: Step) -> None:
-        self.set_status(step, "suspended")  # until a retry of the charge succeeds
+        self.set_status(step, "suspended")  # until a charge succeeds
 
     @hedgerow.alarm(attempts=150)  # about a day
     async def reward(self, step: Step) -> None:
         referrer = step.node.actor(Subscription, self.referrer)
-        await referrer.with_id(step.key, ttl=MONTH).call(Subscription.add_free_month)
+        try:
+            await referrer.with_id(f"{step.key}/{self.rejected_rewards}", ttl=MONTH).call(Subscription.add_free_month)
+        except hedgerow.RejectedError as error:
+            self.rejected_rewards += 1  # the next call gets a new id
+            if error.rejection.code == "suspended":
+                step.set_alarm(7 * DAY, Subscription.reward)
+
+    @hedgerow.alarm
+    async def remove(self, step: Step) -> None:
+        await backend.delete_row(step.key)
+        step.delete()
 
     @hedgerow.alarm
     async def save_row(self, step: Step) -> None:

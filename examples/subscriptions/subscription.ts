@@ -1,12 +1,19 @@
-// Serves the actor of subscription.py, with the client on Bun. Needs `hedgerow dev`, and the two variables of backend.py.
-import { sql } from "bun";
-import { actor, attach, method, Rejected } from "hedgerow-client";
+// The actor of subscription.py in TypeScript. main.ts serves it.
+import { actor, HedgerowError, method, Rejected } from "hedgerow-client";
+import { backend } from "./backend.ts";
 
 const DAY_MS = 86_400_000;
 const MONTH_MS = 30 * DAY_MS;
-const { HEDGEROW_SERVER = "http://127.0.0.1:9090", CHARGES_URL = "" } = process.env;
 
-const initial = { status: "new", revision: 0, referrer: "", paid_months: 0, free_months: 0 };
+const initial = {
+  status: "new",
+  revision: 0,
+  referrer: "",
+  paid_months: 0,
+  free_months: 0,
+  declines: 0,
+  rejected_rewards: 0,
+};
 
 function setStatus(
   subscription: typeof initial,
@@ -18,7 +25,7 @@ function setStatus(
   step.setAlarm(0, "save_row");
 }
 
-const Subscription = actor({
+export const Subscription = actor({
   prefix: "subscriptions/",
   initial,
   methods: {
@@ -29,7 +36,14 @@ const Subscription = actor({
       step.setAlarm(14 * DAY_MS, "renew");
     }),
     add_free_month: method([], (subscription) => {
+      if (!["trial", "active"].includes(subscription.status))
+        throw new Rejected(subscription.status);
       subscription.free_months++;
+    }),
+    close: method([], (subscription, step) => {
+      for (const name of ["renew", "charge", "suspend"] as const) step.cancelAlarm(name);
+      setStatus(subscription, step, "closed");
+      step.setAlarm(MONTH_MS, "remove"); // long after the last write of the row
     }),
   },
   alarms: {
@@ -45,9 +59,12 @@ const Subscription = actor({
     charge: {
       longestPauseMs: 3_600_000,
       async run(subscription, step) {
-        const headers = { "Idempotency-Key": `${step.key}/${subscription.paid_months}` };
-        const response = await fetch(CHARGES_URL, { method: "POST", headers, signal: step.signal });
-        if (!response.ok) throw new Error(`the charge failed with ${response.status}`);
+        const idempotencyKey = `${step.key}/${subscription.paid_months}/${subscription.declines}`;
+        if (!(await backend.charge(idempotencyKey, step.signal))) {
+          subscription.declines++; // tomorrow's charge gets a new key
+          step.setAlarm(DAY_MS, "charge");
+          return;
+        }
         subscription.paid_months++;
         setStatus(subscription, step, "active");
         step.cancelAlarm("suspend");
@@ -56,22 +73,27 @@ const Subscription = actor({
       },
     },
     suspend(subscription, step) {
-      setStatus(subscription, step, "suspended"); // until a retry of the charge succeeds
+      setStatus(subscription, step, "suspended"); // until a charge succeeds
     },
     reward: {
       attempts: 150, // about a day
       // The annotation lets the actor refer to itself.
       async run(subscription, step): Promise<void> {
         const referrer = step.node.actor(Subscription, subscription.referrer);
-        await referrer.with({ id: step.key, idTtl: MONTH_MS }).add_free_month();
+        const id = `${step.key}/${subscription.rejected_rewards}`;
+        try {
+          await referrer.with({ id, idTtl: MONTH_MS }).add_free_month();
+        } catch (error) {
+          if (!HedgerowError.is(error, "rejected")) throw error;
+          subscription.rejected_rewards++; // the next call gets a new id
+          if (error.rejection?.code === "suspended") step.setAlarm(7 * DAY_MS, "reward");
+        }
       },
     },
-    // The revision keeps a late write of a former owner from replacing a newer row.
-    save_row: ({ status, revision }, { key }) => sql`
-      INSERT INTO subscriptions VALUES (${key}, ${status}, ${revision})
-      ON CONFLICT (key) DO UPDATE SET status = excluded.status, revision = excluded.revision
-      WHERE subscriptions.revision < excluded.revision`,
+    save_row: ({ status, revision }, { key }) => backend.saveRow(key, status, revision),
+    async remove(_subscription, step) {
+      await backend.deleteRow(step.key);
+      step.delete();
+    },
   },
 });
-
-await attach(HEDGEROW_SERVER, { actors: [Subscription], closeOnSignal: true });

@@ -25,6 +25,15 @@ const saveRowSQL = `
 
 var db *sql.DB
 
+// Tests replace these two.
+var (
+	chargeCard = postCharge
+	execSQL    = func(ctx context.Context, query string, args ...any) error {
+		_, err := db.ExecContext(ctx, query, args...)
+		return err
+	}
+)
+
 func main() {
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	var err error
@@ -40,20 +49,21 @@ func main() {
 	<-ctx.Done()
 }
 
-// postCharge charges one month. It fails if the card is declined.
-func postCharge(ctx context.Context, idempotencyKey string) error {
+// postCharge charges one month. It returns false if the card is declined, and an error if the outcome is unknown.
+func postCharge(ctx context.Context, idempotencyKey string) (isPaid bool, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("CHARGES_URL"), nil)
 	if err != nil {
-		return err
+		return false, err
 	}
 	request.Header.Set("Idempotency-Key", idempotencyKey)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the charge failed with %s", response.Status)
+	isPaid = response.StatusCode/100 == 2
+	if !isPaid && response.StatusCode != http.StatusPaymentRequired {
+		return false, fmt.Errorf("the charge failed with %s", response.Status)
 	}
-	return nil
+	return isPaid, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -14,11 +15,13 @@ const (
 )
 
 type Subscription struct {
-	Status     string `json:"status"`
-	Revision   int    `json:"revision"`
-	Referrer   string `json:"referrer"`
-	PaidMonths int    `json:"paid_months"`
-	FreeMonths int    `json:"free_months"`
+	Status          string `json:"status"`
+	Revision        int    `json:"revision"`
+	Referrer        string `json:"referrer"`
+	PaidMonths      int    `json:"paid_months"`
+	FreeMonths      int    `json:"free_months"`
+	Declines        int    `json:"declines"`
+	RejectedRewards int    `json:"rejected_rewards"`
 }
 
 var Subscriptions = hedgerow.Actor[Subscription]{Prefix: "subscriptions/", Initial: Subscription{Status: "new"}}
@@ -26,12 +29,14 @@ var Subscriptions = hedgerow.Actor[Subscription]{Prefix: "subscriptions/", Initi
 const (
 	Start        hedgerow.Action1[Subscription, string] = "start" // takes the referrer
 	AddFreeMonth hedgerow.Action0[Subscription]         = "add_free_month"
+	Close        hedgerow.Action0[Subscription]         = "close"
 
 	Renew   hedgerow.Alarm[Subscription] = "renew"
 	Charge  hedgerow.Alarm[Subscription] = "charge"
 	Suspend hedgerow.Alarm[Subscription] = "suspend"
 	Reward  hedgerow.Alarm[Subscription] = "reward"
 	SaveRow hedgerow.Alarm[Subscription] = "save_row"
+	Remove  hedgerow.Alarm[Subscription] = "remove"
 )
 
 var Handlers = hedgerow.ActorHandlers[Subscription]{
@@ -39,6 +44,7 @@ var Handlers = hedgerow.ActorHandlers[Subscription]{
 	Methods: hedgerow.Methods[Subscription]{
 		Start.Handle((*Subscription).start),
 		AddFreeMonth.Handle((*Subscription).addFreeMonth),
+		Close.Handle((*Subscription).close),
 	},
 	Alarms: hedgerow.Alarms[Subscription]{
 		Renew.Handle((*Subscription).renew),
@@ -46,6 +52,7 @@ var Handlers = hedgerow.ActorHandlers[Subscription]{
 		Suspend.Handle((*Subscription).suspend),
 		Reward.Handle((*Subscription).reward, hedgerow.AlarmPolicy{Attempts: 150}), // about a day
 		SaveRow.Handle((*Subscription).saveRow),
+		Remove.Handle((*Subscription).remove),
 	},
 }
 
@@ -60,7 +67,19 @@ func (s *Subscription) start(_ context.Context, step *hedgerow.Step, referrer st
 }
 
 func (s *Subscription) addFreeMonth(context.Context, *hedgerow.Step) error {
+	if s.Status != "trial" && s.Status != "active" {
+		return hedgerow.Reject(s.Status, "")
+	}
 	s.FreeMonths++
+	return nil
+}
+
+func (s *Subscription) close(_ context.Context, step *hedgerow.Step) error {
+	Renew.Cancel(step)
+	Charge.Cancel(step)
+	Suspend.Cancel(step)
+	s.setStatus(step, "closed")
+	Remove.Set(step, month) // long after the last write of the row
 	return nil
 }
 
@@ -76,8 +95,14 @@ func (s *Subscription) renew(_ context.Context, step *hedgerow.Step) error {
 }
 
 func (s *Subscription) charge(ctx context.Context, step *hedgerow.Step) error {
-	if err := postCharge(ctx, fmt.Sprintf("%s/%d", step.Key, s.PaidMonths)); err != nil {
-		return err
+	isPaid, err := chargeCard(ctx, fmt.Sprintf("%s/%d/%d", step.Key, s.PaidMonths, s.Declines))
+	if err != nil {
+		return err // the retry has the same key
+	}
+	if !isPaid {
+		s.Declines++ // tomorrow's charge gets a new key
+		Charge.Set(step, day)
+		return nil
 	}
 	s.PaidMonths++
 	s.setStatus(step, "active")
@@ -90,18 +115,35 @@ func (s *Subscription) charge(ctx context.Context, step *hedgerow.Step) error {
 }
 
 func (s *Subscription) suspend(_ context.Context, step *hedgerow.Step) error {
-	s.setStatus(step, "suspended") // until a retry of the charge succeeds
+	s.setStatus(step, "suspended") // until a charge succeeds
 	return nil
 }
 
 func (s *Subscription) reward(ctx context.Context, step *hedgerow.Step) error {
 	referrer := Subscriptions.At(step.Node, s.Referrer)
-	return AddFreeMonth.Call(ctx, referrer.WithID(step.Key, hedgerow.IDTTL(month)))
+	id := fmt.Sprintf("%s/%d", step.Key, s.RejectedRewards)
+	err := AddFreeMonth.Call(ctx, referrer.WithID(id, hedgerow.IDTTL(month)))
+	var failure *hedgerow.Error
+	if !errors.As(err, &failure) || failure.Code != hedgerow.ErrRejected {
+		return err
+	}
+	s.RejectedRewards++ // the next call gets a new id
+	if failure.Rejection.Code == "suspended" {
+		Reward.Set(step, 7*day)
+	}
+	return nil
 }
 
 func (s *Subscription) saveRow(ctx context.Context, step *hedgerow.Step) error {
-	_, err := db.ExecContext(ctx, saveRowSQL, step.Key, s.Status, s.Revision)
-	return err
+	return execSQL(ctx, saveRowSQL, step.Key, s.Status, s.Revision)
+}
+
+func (s *Subscription) remove(ctx context.Context, step *hedgerow.Step) error {
+	if err := execSQL(ctx, "DELETE FROM subscriptions WHERE key = $1", step.Key); err != nil {
+		return err
+	}
+	step.Delete()
+	return nil
 }
 
 func (s *Subscription) setStatus(step *hedgerow.Step, status string) {

@@ -120,17 +120,17 @@ testProgram(PAGE, "call", "opens an auction, and a second time exits with 3", as
 testProgram(
   PAGE,
   "orders",
-  "repeats a charge with its key, and refuses a late cancellation",
+  "repeats a charge with its key, refuses a late cancellation, and stores a decline",
   async (page) => {
     const charges: string[] = [];
-    let isDown = true;
+    let status = 503;
     const payments = Bun.serve({
       port: 0,
       hostname: "127.0.0.1",
       async fetch(request) {
-        const status = isDown ? 503 : 200;
+        const response = new Response("", { status });
         charges.push(`${request.headers.get("idempotency-key")} ${await request.text()}`);
-        return new Response("", { status });
+        return response;
       },
     });
     atEnd(() => payments.stop(true));
@@ -147,7 +147,7 @@ testProgram(
     expect(await failureOf(call("orders/2", "cancel"))).toMatchObject({
       rejection: { code: "order_is_charging" },
     });
-    isDown = false;
+    status = 200;
     await until(
       "the order is paid",
       async () => (await read("orders/2")).status === "paid",
@@ -155,6 +155,13 @@ testProgram(
     );
     expect(charges.length).toBeGreaterThan(1);
     expect(new Set(charges)).toEqual(new Set(["orders/2 700"]));
+
+    status = 402;
+    await call("orders/3", "place", 900);
+    await makeDue("orders/3");
+    const isDeclined = async () => (await read("orders/3")).status === "declined";
+    await until("the order is declined", isDeclined, START_MS);
+    expect(await read("__alarms/orders/3")).toBeNull();
   },
 );
 

@@ -12,15 +12,15 @@ const TIMEOUT_MS = 420_000;
 const read = (file: string): string =>
   readFileSync(join(ROOT, "examples/subscriptions", file), "utf8");
 
-test("the actor in Python has at most 60 lines", () => {
+test("the actor in Python has at most 80 lines", () => {
   const [actor = ""] = /^@hedgerow\.actor.*\S/ms.exec(read("subscription.py")) ?? [];
-  expect(actor.split("\n").length).toBeWithin(2, 61);
+  expect(actor.split("\n").length).toBeWithin(2, 81);
 });
 
 test(
   "mypy --strict accepts the example, and refuses a wrong alarm name",
   async () => {
-    const files = ["subscription.py", "backend.py", "main.py"];
+    const files = ["subscription.py", "backend.py", "main.py", "test_subscription.py"];
     const programs = {
       ...Object.fromEntries(files.map((file) => [file, read(file)])),
       "wrong.py": read("subscription.py").replace("Subscription.charge)", "Subscription.chrage)"),
@@ -38,7 +38,9 @@ test(
   async () => {
     const source = read("subscription.ts");
     const wrong = source.replace('(0, "charge")', '(0, "chrage")');
-    expect(await tscProblems({ "right.ts": source, "wrong.ts": wrong })).toEqual([
+    const files = ["subscription.ts", "backend.ts", "main.ts", "subscription.test.ts"];
+    const right = Object.fromEntries(files.map((file) => [file, read(file)]));
+    expect(await tscProblems({ ...right, "wrong.ts": wrong })).toEqual([
       expect.stringMatching(/^wrong.ts.*"chrage"' is not assignable/),
     ]);
   },

@@ -39,19 +39,23 @@ async function commandOf(language: Language, folder: string, port: number): Prom
     case "TypeScript":
       await mkdir(join(folder, "node_modules"));
       await symlink(join(ROOT, "clients/node"), join(folder, "node_modules/hedgerow-client"));
-      return [process.execPath, "subscription.ts"];
+      return [process.execPath, "main.ts"];
   }
 }
 
-/** A payment service that records the idempotency key of each request. */
+/** A payment service that records the idempotency key of each request. Like Stripe, it replays a key's first response. */
 function startBank() {
-  const bank = { declines: false, keys: [] as string[] };
+  const bank = { declines: false, losesResponses: false, keys: [] as string[], charges: 0 };
+  const statuses = new Map<string, number>();
   const server = Bun.serve({
     port: 0,
     hostname: "127.0.0.1",
     fetch(request) {
-      bank.keys.push(`${request.headers.get("idempotency-key")}`);
-      return new Response("", { status: bank.declines ? 402 : 200 });
+      const key = `${request.headers.get("idempotency-key")}`;
+      bank.keys.push(key);
+      if (!statuses.has(key) && !bank.declines) bank.charges++;
+      const status = statuses.getOrInsert(key, bank.declines ? 402 : 200);
+      return new Response("", { status: bank.losesResponses ? 504 : status });
     },
   });
   atEnd(() => server.stop(true));
@@ -97,6 +101,7 @@ async function startService(language: Language, editPython = (source: string) =>
     stateOf: (id: string) => read(PREFIX + id),
     start: (id: string, referrer = "") =>
       cluster.sendToOwner(PREFIX + id, JSON.stringify({ method: "start", args: [referrer] })),
+    close: (id: string) => cluster.sendToOwner(PREFIX + id, '{"method":"close","args":[]}'),
     /** The days until each pending alarm. */
     async daysOf(id: string): Promise<Record<string, number>> {
       const alarms = Object.entries(await alarmsOf(id));
@@ -136,7 +141,7 @@ async function payAfterReferral(service: Service): Promise<void> {
 }
 
 describe.each([...LANGUAGES])("%s", (language) => {
-  test("a declined charge is retried with one key, while another alarm suspends the subscription", async () => {
+  test("a declined charge is made again a day later with a new key, while another alarm suspends the subscription", async () => {
     const service = await startService(language);
     const { bank, daysOf, fire, untilRowHas } = service;
     await service.start("ann");
@@ -145,20 +150,72 @@ describe.each([...LANGUAGES])("%s", (language) => {
 
     bank.declines = true;
     await fire("ann", "renew");
-    await service.waitFor("a retry", () => bank.keys.length > 1);
-    expect(await daysOf("ann")).toMatchObject({ suspend: 7 });
+    await service.waitFor("a decline", async () => (await service.stateOf("ann")).declines === 1);
+    expect(await daysOf("ann")).toEqual({ charge: 1, suspend: 7 });
     await fire("ann", "suspend");
     await untilRowHas("ann", "suspended");
 
     bank.declines = false;
+    await fire("ann", "charge");
     await untilRowHas("ann", "active");
-    expect(new Set(bank.keys.splice(0))).toEqual(new Set(["subscriptions/ann/0"]));
-    expect(await daysOf("ann")).toEqual({ renew: 30 });
+    expect([...new Set(bank.keys)]).toEqual(["subscriptions/ann/0/0", "subscriptions/ann/0/1"]);
+    expect([await daysOf("ann"), bank.charges]).toEqual([{ renew: 30 }, 1]);
+  });
+
+  test("a charge whose response is lost is retried with its key, and is paid once", async () => {
+    const { bank, daysOf, fire, start, untilRowHas, waitFor } = await startService(language);
+    await start("ann");
+    bank.losesResponses = true;
+    await fire("ann", "renew");
+    await waitFor("a retry", () => bank.keys.length > 1);
+    bank.losesResponses = false;
+    await untilRowHas("ann", "active");
+    expect([[...new Set(bank.keys)], bank.charges]).toEqual([["subscriptions/ann/0/0"], 1]);
 
     await fire("ann", "renew");
-    await service.waitFor("a payment", async () => (await daysOf("ann")).renew === 30);
-    expect(new Set(bank.keys)).toEqual(new Set(["subscriptions/ann/1"]));
-    expect(await daysOf("ann")).not.toHaveProperty("suspend");
+    await waitFor("a payment", async () => (await daysOf("ann")).renew === 30);
+    expect([await daysOf("ann"), bank.charges]).toEqual([{ renew: 30 }, 2]);
+  });
+
+  test("a closed subscription is deleted only after its row", async () => {
+    const service = await startService(language);
+    const { database, alarmsOf, stateOf, waitFor } = service;
+    await service.start("ann");
+    await service.close("ann");
+    await service.untilRowHas("ann", "closed");
+    expect(await service.daysOf("ann")).toEqual({ remove: 30 });
+
+    await database.sql("ALTER TABLE subscriptions RENAME TO missing");
+    const removed = service.fire("ann", "remove");
+    await waitFor("a retry", async () => ((await alarmsOf("ann")).remove?.attempts ?? 0) > 1);
+    expect(await stateOf("ann")).toMatchObject({ status: "closed" });
+    await database.sql("ALTER TABLE missing RENAME TO subscriptions");
+    await removed;
+    const rows = [...(await database.sql("SELECT key FROM subscriptions"))];
+    expect([rows, await stateOf("ann")]).toEqual([[], {}]);
+  });
+
+  test("a rejected reward arrives later with a new id, and revives no deleted referrer", async () => {
+    const service = await startService(language);
+    const { daysOf, fire, stateOf } = service;
+    const untilRejected = (id: string) =>
+      service.waitFor("a rejection", async () => (await stateOf(id)).rejected_rewards === 1);
+    await service.start("ann");
+    await fire("ann", "suspend");
+    await service.start("bob", "ann");
+    await fire("bob", "renew");
+    await untilRejected("bob");
+    expect(await daysOf("bob")).toMatchObject({ reward: 7 });
+
+    await fire("ann", "charge");
+    await fire("bob", "reward");
+    expect(await stateOf("ann")).toMatchObject({ status: "active", free_months: 1 });
+
+    await service.start("cy", "deleted");
+    await fire("cy", "renew");
+    await untilRejected("cy");
+    expect(await daysOf("cy")).not.toHaveProperty("reward");
+    expect(await stateOf("deleted")).toEqual({});
   });
 
   test("the row catches up after its table was missing, and a late write keeps a newer row", async () => {

@@ -1,0 +1,24 @@
+// Tests a year of billing without a node, a payment service or a database. Run it with `go test`.
+package main
+
+import (
+	"context"
+	"testing"
+
+	"hedgerow/hedgerowtest"
+)
+
+func TestTwelveRenewalsWithOneDeclinedCard(t *testing.T) {
+	var keys []string
+	chargeCard = func(_ context.Context, key string) (bool, error) {
+		keys = append(keys, key)
+		return len(keys) < 3 || key != keys[2], nil // declines the third charge, and replays that for its key
+	}
+	execSQL = func(context.Context, string, ...any) error { return nil }
+	subscription := hedgerowtest.NewOfflineActor(t, Handlers)
+	err := Start.Call(t.Context(), subscription, "")
+	subscription.PassTime(365 * day)
+	if s, _ := subscription.State(t.Context()); err != nil || s.Status != "active" || s.PaidMonths != 12 || s.Declines != 1 {
+		t.Fatalf("after a year: %+v, %v", s, err)
+	}
+}

@@ -1,0 +1,7 @@
+// Serves the subscriptions, with the client on Bun. Needs `hedgerow dev`, and the two variables of backend.py.
+import { attach } from "hedgerow-client";
+import { Subscription } from "./subscription.ts";
+
+const { HEDGEROW_SERVER = "http://127.0.0.1:9090" } = process.env;
+
+await attach(HEDGEROW_SERVER, { actors: [Subscription], closeOnSignal: true });

@@ -1,0 +1,25 @@
+"""Tests a year of billing without a node, a payment service or a database. Run it with pytest."""
+
+from datetime import timedelta
+from unittest.mock import AsyncMock
+
+import backend
+import pytest
+from subscription import Subscription
+
+from hedgerow.testing import OfflineActor
+
+
+def test_twelve_renewals_with_one_declined_card(monkeypatch: pytest.MonkeyPatch) -> None:
+    results: dict[str, bool] = {}
+
+    async def charge(idempotency_key: str) -> bool:  # declines the third charge, and replays each key's result
+        return results.setdefault(idempotency_key, len(results) != 2)
+
+    monkeypatch.setattr(backend, "charge", charge)
+    monkeypatch.setattr(backend, "save_row", AsyncMock())
+    subscription = OfflineActor(Subscription, "ann")
+    subscription.call(Subscription.start, "")
+    subscription.pass_time(timedelta(days=365))
+    state = subscription.state()
+    assert (state.status, state.paid_months, state.declines) == ("active", 12, 1)

@@ -1,0 +1,40 @@
+// The billing example's own tests of a year, which docs/guide/testing.md shows, in each language's test runner.
+import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { $ } from "bun";
+import { ROOT } from "./manual.ts";
+import { installedPython } from "./test-program.ts";
+
+const EXAMPLE = join(ROOT, "examples/subscriptions");
+/** A test may install Python's packages, or compile Go's client. */
+const TIMEOUT_MS = 300_000;
+
+const LANGUAGES = [
+  {
+    file: "test_subscription.py",
+    command: async () => [await installedPython(), "-B", "-m", "pytest", "-p", "no:cacheprovider"],
+    passed: / 1 passed /,
+  },
+  {
+    file: "go/subscription_test.go",
+    command: async () => "go test -vet off -ldflags=-w -count 1 -v ./go".split(" "),
+    passed: /^--- PASS: TestTwelveRenewals/m,
+  },
+  {
+    file: "subscription.test.ts",
+    command: async () => [process.execPath, "test", "./subscription.test.ts"],
+    passed: / 1 pass\n 0 fail/,
+  },
+];
+
+test.each(LANGUAGES)(
+  "$file tests twelve renewals with one declined card in at most 15 lines",
+  async ({ file, command, passed }) => {
+    const source = readFileSync(join(EXAMPLE, file), "utf8");
+    const [body = ""] = /^(def test_|func Test|test\().*\S/ms.exec(source) ?? [];
+    expect(body.split("\n").length).toBeWithin(2, 16);
+    expect(await $`${await command()} 2>&1`.cwd(EXAMPLE).nothrow().text()).toMatch(passed);
+  },
+  TIMEOUT_MS,
+);

@@ -49,7 +49,7 @@ class OfflineCalls:
 
     @contextmanager
     def recording(self, call_id: OfflineId | None, message: str) -> Iterator[Call]:
-        """Yields the call with the first reply of its id, or raises the first rejection. Else the block runs the step."""
+        """Yields the call with the first reply of its id, or raises the first rejection. A new call has no reply."""
         call = Call(message)
         if call_id is None:
             yield call

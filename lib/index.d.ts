@@ -288,7 +288,7 @@ interface SendToOwnerOptions extends CallOptions {
     /**
      * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
      * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later. An id that is
-     * given as undefined is refused.
+     * given as undefined is refused. A rejection is final for its id: to try again after one, use a new id.
      */
     readonly id?: string;
     /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
@@ -1810,11 +1810,14 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     readonly initial: State;
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
     readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node, NoInfer<AlarmName>>) => HandlerReply | Promise<HandlerReply>;
-    /** Handles the key's alarm, at least once. After a throw it runs again, up to 10 attempts in all. */
+    /** Handles the key's alarm, at least once. After a throw it runs again, until its 10th attempt has failed. */
     readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>> | undefined;
     /**
      * Up to 16 further alarms of each key, each with its own time and attempts. A name has up to 64 letters, digits, `_` and
      * `-`, and begins with a letter. Needs nodes of 0.8.0 or later.
+     *
+     * A pending alarm waits while its name has no handler. To rename an alarm, keep the old name with a handler that sets the
+     * new one, and cancel the old name wherever you set or cancel the new one. An empty handler drops the pending work.
      *
      * @example
      * keyState({
@@ -1917,7 +1920,8 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
      */
     cancelAlarm(name?: AlarmName): void;
     /**
-     * Deletes the key's state and alarms. The next message begins with the initial state.
+     * Deletes the key's state and alarms. The next message begins with the initial state. No alarm fires afterwards, so let
+     * an alarm finish your cleanup first, and call this there.
      *
      * @example
      * step.delete();

@@ -1241,7 +1241,7 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
 
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
-var REPAIR_FIX = "put a valid state, or delete the key";
+var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 var GENERATED_VALUE = /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 

@@ -1,5 +1,25 @@
 /// <reference lib="esnext.disposable" />
-import { ClusterMember, Bytes, KeyState, ConnectedClient, RunInfo } from './client.js';
+import { Bytes, KeyState, ClusterMember, ConnectedClient, RunInfo } from './client.js';
+
+/** Options of all calls that wait. */
+interface CallOptions {
+    /** Milliseconds after which the call fails with `timeout`. */
+    readonly timeoutMs?: number | undefined;
+    /** Ends the call with `canceled`. */
+    readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of `sendToOwner`, and of an actor's calls. */
+interface SendToOwnerOptions extends CallOptions {
+    /**
+     * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
+     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later. An id that is
+     * given as undefined is refused. A rejection is final for its id: to try again after one, use a new id.
+     */
+    readonly id?: string;
+    /** How long the id is remembered: a text such as "7d", or milliseconds. Default: a day. */
+    readonly idTtl?: string | number | undefined;
+}
 
 /** The part of an actor that its callers need. */
 interface CallableActor<State extends object = object, Methods = unknown> {
@@ -15,6 +35,78 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
 };
+
+interface OfflineKeyOptions<State extends object, Node = unknown> {
+    /** The value of `step.key`. Default "offline". */
+    readonly key?: string | undefined;
+    /** The stored state at the start. Fields that it lacks get their initial values. Default: the key has no state. */
+    readonly state?: Partial<State> | undefined;
+    /** The first value of the key's `time`. */
+    readonly time?: Date | undefined;
+    /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+    readonly node?: Partial<Node> | undefined;
+}
+/** A key whose state and alarm are in memory. Its steps run one at a time, and their signals never abort. */
+interface OfflineKey<State extends object> {
+    /** A copy of the stored state; null if the key has none. */
+    readonly state: State | null;
+    /** The delay with which the pending alarm was set; null if there is none. It fires only by `ringAlarm` and `passTime`. */
+    readonly alarmInMs: number | null;
+    /**
+     * The value of `step.time`. It follows `Date.now()` until you set it, and then stands still. `ringAlarm` moves it to the
+     * alarm's time, if that is later. Set it if the handler compares `step.time` with `step.alarmTime`.
+     */
+    time: Date;
+    /**
+     * Runs `onMessage`, stores its changes, and returns its reply. Throws what a sender would get: `rejected`, or
+     * `handler_failed` with the handler's error as its `cause`.
+     *
+     * @example
+     * console.log(textOf(await game.send("x")));
+     */
+    send(data: Bytes): Promise<Uint8Array>;
+    /**
+     * Fires the first alarm, or that of `name`, and stores its changes. Throws `not_found` without an alarm. After
+     * `handler_failed` the alarm stays, unless that was its last attempt.
+     *
+     * @example
+     * await game.ringAlarm();
+     */
+    ringAlarm(name?: string): Promise<void>;
+    /**
+     * Time of a pending named alarm; null if there is none.
+     *
+     * @example
+     * console.log(game.alarmTimeOf("forfeit"));
+     */
+    alarmTimeOf(name: string): Date | null;
+}
+/** The call that lets time pass in an offline actor or key. */
+interface PassingTime {
+    /**
+     * Lets `ms` milliseconds pass, without waiting. Each alarm fires at its own time, and so do those that it sets. A failed
+     * attempt is logged, and retried after its pause, without jitter, until the alarm has used up its `attempts`.
+     *
+     * Throws `RangeError` for a chain of alarms that does not end: after 100,000 attempts, or 10,000 in which no time passes.
+     *
+     * @example
+     * await subscription.passTime(365 * 86_400_000);
+     */
+    passTime(ms: number): Promise<void>;
+}
+/** The result of `offlineKey`: an offline key in which time can pass. */
+interface SimulatedKey<State extends object> extends OfflineKey<State>, PassingTime {
+}
+/**
+ * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
+ * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
+ *
+ * @example
+ * const game = offlineKey(games, { state: { player: "o" } });
+ * await game.send("o");
+ * console.log(game.state, game.alarmInMs);
+ */
+declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): SimulatedKey<State>;
 
 interface OfflineActorOptions<State> {
     /** `step.key` is the actor's prefix and this id. Default "offline". */
@@ -41,10 +133,10 @@ interface OfflineActor<State, Methods> {
     readonly stored: string | null;
     /** Time of the pending alarm; null if there is none. */
     readonly alarmTime: Date | null;
-    /** The value of `step.time`. It stands still, except when you set it, `advance` or `ringAlarm`. */
+    /** The value of `step.time`. It stands still, except when you set it, and in `advance`, `ringAlarm` and `passTime`. */
     time: Date;
     /**
-     * Moves the time forward. An alarm that becomes due fires at the next call, or by `ringAlarm`.
+     * Moves the time forward, as in an outage. An alarm that becomes due fires at the next call, or by `ringAlarm`.
      *
      * @example
      * auction.advance(60_000);
@@ -52,7 +144,7 @@ interface OfflineActor<State, Methods> {
     advance(ms: number): void;
     /**
      * Fires the first alarm, or that of `name`, and moves the time forward to it. Throws `not_found` without an alarm. After
-     * `handler_failed` the alarm stays.
+     * `handler_failed` the alarm stays, unless that was its last attempt.
      *
      * @example
      * await auction.ringAlarm();
@@ -66,6 +158,17 @@ interface OfflineActor<State, Methods> {
      */
     alarmTimeOf(name: string): Date | null;
 }
+/** The result of `offlineActor`: an offline actor in which time can pass, and whose calls can have an id. */
+interface SimulatedActor<State, Methods> extends OfflineActor<State, Methods>, PassingTime {
+    /**
+     * Returns the actor's methods with the id of one call, as a handle's `with` does. The id expires by the actor's `time`.
+     * A timeout and a signal have no effect.
+     *
+     * @example
+     * await auction.with({ id: "event-1" }).bid("ann", 10);
+     */
+    with(options: SendToOwnerOptions): ActorCalls<Methods>;
+}
 /**
  * Returns an actor for unit tests, which needs no node. Its calls, results and state pass through JSON, as on a node.
  * Throws `invalid_argument` for an invalid declaration or state.
@@ -76,63 +179,7 @@ interface OfflineActor<State, Methods> {
  * await auction.ringAlarm();
  * console.log(auction.state.status);
  */
-declare function offlineActor<State extends object, Methods>(declaration: CallableActor<State, Methods>, options?: OfflineActorOptions<NoInfer<State>>): OfflineActor<State, Methods>;
-
-interface OfflineKeyOptions<State extends object, Node = unknown> {
-    /** The value of `step.key`. Default "offline". */
-    readonly key?: string | undefined;
-    /** The stored state at the start. Fields that it lacks get their initial values. Default: the key has no state. */
-    readonly state?: Partial<State> | undefined;
-    /** The first value of the key's `time`. */
-    readonly time?: Date | undefined;
-    /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
-    readonly node?: Partial<Node> | undefined;
-}
-/** A key whose state and alarm are in memory. Its steps run one at a time, and their signals never abort. */
-interface OfflineKey<State extends object> {
-    /** A copy of the stored state; null if the key has none. */
-    readonly state: State | null;
-    /** The delay with which the pending alarm was set; null if there is none. It rings only by `ringAlarm`. */
-    readonly alarmInMs: number | null;
-    /**
-     * The value of `step.time`. It follows `Date.now()` until you set it, and then stands still. `ringAlarm` moves it to the
-     * alarm's time, if that is later. Set it if the handler compares `step.time` with `step.alarmTime`.
-     */
-    time: Date;
-    /**
-     * Runs `onMessage`, stores its changes, and returns its reply. Throws what a sender would get: `rejected`, or
-     * `handler_failed` with the handler's error as its `cause`.
-     *
-     * @example
-     * console.log(textOf(await game.send("x")));
-     */
-    send(data: Bytes): Promise<Uint8Array>;
-    /**
-     * Fires the first alarm, or that of `name`, and stores its changes. Throws `not_found` without an alarm. After
-     * `handler_failed` the alarm stays, and the next call is its next attempt.
-     *
-     * @example
-     * await game.ringAlarm();
-     */
-    ringAlarm(name?: string): Promise<void>;
-    /**
-     * Time of a pending named alarm; null if there is none.
-     *
-     * @example
-     * console.log(game.alarmTimeOf("forfeit"));
-     */
-    alarmTimeOf(name: string): Date | null;
-}
-/**
- * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
- * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
- *
- * @example
- * const game = offlineKey(games, { state: { player: "o" } });
- * await game.send("o");
- * console.log(game.state, game.alarmInMs);
- */
-declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): OfflineKey<State>;
+declare function offlineActor<State extends object, Methods>(declaration: CallableActor<State, Methods>, options?: OfflineActorOptions<NoInfer<State>>): SimulatedActor<State, Methods>;
 
 interface TestNodeOptions {
     /**
@@ -176,7 +223,7 @@ interface TestNode extends AsyncDisposable {
      */
     revokeKey(key: string): Promise<void>;
     /**
-     * Rings a key's alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
+     * Fires a key's earliest alarm now, whatever its time, and resolves when the step of `onAlarm` is stored.
      *
      * Throws `not_found` if the key has no alarm, `handler_failed` with the attempt's error, and `no_handler` if no service
      * takes the alarm.
@@ -198,6 +245,16 @@ interface TestNode extends AsyncDisposable {
     /** Stops the node, which deletes its files. Throws if the node has failed. Idempotent. Disposing does the same. */
     stop(): Promise<void>;
 }
+/** The result of `startNode`: a test node that can also fire an alarm by its name. */
+interface StartedNode extends TestNode {
+    /**
+     * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
+     *
+     * @example
+     * await node.ringNamedAlarm("subscriptions/ann", "renew");
+     */
+    ringNamedAlarm(key: string, name: string): Promise<void>;
+}
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
  * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
@@ -207,7 +264,7 @@ interface TestNode extends AsyncDisposable {
  * const node = await startNode();
  * afterAll(node.stop);
  */
-declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
+declare function startNode(options?: TestNodeOptions): Promise<StartedNode>;
 
 export { offlineActor, offlineKey, startNode };
-export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };
+export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, SimulatedActor, SimulatedKey, StartedNode, TestNode, TestNodeOptions };

@@ -1,37 +1,3 @@
-// src/observe/format.ts
-function withFields(message, fields) {
-  const head = oneLine(message);
-  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
-  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
-}
-var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
-function quoted(text) {
-  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
-}
-function oneLine(text) {
-  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
-}
-var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
-function hasControl(text) {
-  return text.search(CONTROL) !== -1;
-}
-function escapeCharacter(character) {
-  if (character === `
-`)
-    return "\\n";
-  if (character === "\t")
-    return "\\t";
-  if (character === "\r")
-    return "\\r";
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-var stderrLogger = {
-  debug() {},
-  info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
-};
-
 // src/errors.ts
 import { Code } from "@connectrpc/connect";
 var ERROR_CODES = {
@@ -344,6 +310,11 @@ function checkArguments(method, given, options, known = []) {
       checkKind(method, name, value);
   }
 }
+function checkOwnerCall(method, given, options) {
+  checkArguments(method, given, options, OPTIONS_OF.sendToOwner);
+  if (options !== undefined && "id" in options && options.id === undefined)
+    throw usageError(`${method}: id is undefined: give a string, or omit it for a call without an id`);
+}
 function checkKind(method, name, given) {
   const [fix, is] = KINDS[name];
   if (is(given))
@@ -357,6 +328,40 @@ function isJsonContainer(given) {
 function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
+
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
 
 // src/limits.ts
 var MAX_KEY_BYTES = 4096;
@@ -1117,7 +1122,7 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
 
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
-var REPAIR_FIX = "put a valid state, or delete the key";
+var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 var GENERATED_VALUE = /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 
@@ -1481,8 +1486,75 @@ function decodeReply(reply, fail) {
   return result;
 }
 
+// src/runtime/text.ts
+function unquoted(text) {
+  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
+}
+function settingText(text) {
+  return unquoted(text.trim()).trim();
+}
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
+function ambiguousUnitProblem(text) {
+  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
+    return null;
+  return "M could mean minutes or months: write m for minutes, or d for days";
+}
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/api/checks/keys.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
+  if (ms !== null && ambiguity === null)
+    return ms;
+  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+
+// src/portable/call-id.ts
+var MAX_CALL_ID_BYTES = 256;
+var DEFAULT_TTL_MS = 86400000;
+function callIdOf({ id, idTtl } = {}) {
+  if (id === undefined) {
+    if (idTtl === undefined)
+      return;
+    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
+  }
+  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
+  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
+}
+function isRecordedRejection({ rejection }) {
+  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
+}
+
 // src/testing/memory-key.ts
-import { HedgerowError as HedgerowError2 } from "#client";
+import { HedgerowError as HedgerowError3 } from "#client";
 
 // src/portable/handler-node.ts
 function addNode(context, node) {
@@ -1691,19 +1763,254 @@ function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   };
 }
 
-// src/testing/memory-key.ts
+// src/testing/attempt-budget.ts
+var MAX_ATTEMPTS = 1e5;
+var MAX_ATTEMPTS_AT_ONCE = 1e4;
+
+class AttemptBudget {
+  #attempts = 0;
+  #attemptsAtOnce = 0;
+  #lastMs = -Infinity;
+  spend(title, timeMs) {
+    this.#attemptsAtOnce = timeMs > this.#lastMs ? 1 : this.#attemptsAtOnce + 1;
+    this.#lastMs = timeMs;
+    if (this.#attemptsAtOnce > MAX_ATTEMPTS_AT_ONCE) {
+      const problem = `${title} is still due after ${MAX_ATTEMPTS_AT_ONCE} attempts in which no time has passed`;
+      throw new RangeError(`passTime: ${problem}: end the chain of alarms, or give it a delay`);
+    }
+    if (++this.#attempts > MAX_ATTEMPTS) {
+      const problem = `${title} is still due after ${MAX_ATTEMPTS} attempts`;
+      const fix = "end the chain of alarms, or let less time pass in one call";
+      throw new RangeError(`passTime: ${problem}: ${fix}`);
+    }
+  }
+}
+
+// src/api/checks/locks.ts
+var MAX_LIMIT = 2 ** 32 - 1;
+
+// src/keys/read/prefix-rules.ts
+var ALARM_ROWS = "__alarms/";
+var NAMED_ALARM_ROWS = "__timers/";
+var ALARM_ROOTS = [ALARM_ROWS, NAMED_ALARM_ROWS];
+var CALL_ROWS = "__calls/";
+var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS];
+
+// src/states/stored-alarm.ts
+var MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
+var FIRST_PAUSE_MS = 1000;
+var MAX_ATTEMPTS2 = 10;
+var MAX_DATE_MS = Date.UTC(9999, 11, 31);
+
+// src/states/alarm-retries.ts
+var MAX_UNENDED = 3;
+var PLAIN_RETRIES = {
+  attempts: MAX_ATTEMPTS2,
+  firstPauseMs: FIRST_PAUSE_MS,
+  longestPauseMs: 600000
+};
+var UNHANDLED_RETRIES = { ...PLAIN_RETRIES, longestPauseMs: 3600000 };
+function isExhausted(policy, attempts, unended) {
+  if (unended === 0)
+    return attempts >= policy.attempts;
+  return unended >= MAX_UNENDED || attempts >= limitAfterCrash(policy);
+}
+function limitAfterCrash(policy) {
+  return policy.attempts + MAX_ATTEMPTS2 - 1;
+}
+function pauseAfter(policy, attempt, random) {
+  return Math.min(policy.longestPauseMs, policy.firstPauseMs * 2 ** (attempt - 1) * (1 + random / 2));
+}
+
+// src/testing/memory-alarms.ts
 var PLAIN = "";
 
+class MemoryAlarms {
+  clock;
+  policies;
+  #alarms = new Map;
+  constructor(clock, policies) {
+    this.clock = clock;
+    this.policies = policies;
+  }
+  get(name = PLAIN) {
+    return this.#alarms.get(name) ?? null;
+  }
+  inOrder() {
+    return [...this.#alarms.values()].sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
+  }
+  remove(name) {
+    this.#alarms.delete(name);
+  }
+  clear() {
+    this.#alarms.clear();
+  }
+  change(name, change, now) {
+    const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
+    if (cancelAlarm)
+      this.remove(name);
+    if (inMs === undefined)
+      return;
+    const at = Math.ceil(Math.max(now, alarmAtMs ?? now + inMs));
+    const shownAt = alarmAtMs === undefined ? this.clock.shownMs() + inMs : at;
+    const before = this.get(name);
+    const failing = inMs === 0 && before !== null && before.attempts > 0 ? before : null;
+    if (failing !== null && failing.at > at)
+      return;
+    const { attempts = 0, retryAt = at } = failing ?? {};
+    this.#alarms.set(name, { name, inMs, at, shownAt, attempts, retryAt });
+  }
+  countFailure(alarm) {
+    const policy = this.policies?.get(alarm.name) ?? PLAIN_RETRIES;
+    alarm.attempts++;
+    alarm.retryAt = this.clock.nowMs() + pauseAfter(policy, alarm.attempts, 0);
+    if (isExhausted(policy, alarm.attempts, 0))
+      this.remove(alarm.name);
+  }
+  applyPauses() {
+    for (const alarm of this.#alarms.values())
+      if (alarm.retryAt > alarm.at)
+        alarm.at = alarm.shownAt = alarm.retryAt;
+  }
+}
+
+// src/testing/memory-calls.ts
+import { HedgerowError as HedgerowError2 } from "#client";
+
+// src/states/canonical-json.ts
+var MAX_BYTES = 64 * 1024;
+var MAX_DEPTH = 64;
+var UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+var SEPARATORS = ` 	\r
+,:`;
+var NUMBER2 = /^(-?)(\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,4}))?$/i;
+function parseCanonical(data) {
+  if (data.length > MAX_BYTES)
+    return null;
+  try {
+    const text = UTF8.decode(data);
+    JSON.parse(text);
+    return new CanonicalReader(text).value(0);
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof TypeError || error instanceof RangeError)
+      return null;
+    throw error;
+  }
+}
+function formatCanonical(value) {
+  if (typeof value === "string")
+    return value;
+  const fields = Array.from(value, ([name, text]) => `${name}:${text}`);
+  return `{${fields.sort().join()}}`;
+}
+
+class CanonicalReader {
+  text;
+  #at = 0;
+  constructor(text) {
+    this.text = text;
+  }
+  value(depth) {
+    if (depth > MAX_DEPTH)
+      throw new RangeError("the JSON is too deep");
+    const first = this.#peek();
+    if (first === '"')
+      return this.#string();
+    if (first !== "[" && first !== "{")
+      return this.#word();
+    this.#at++;
+    const items = [];
+    while (!"]}".includes(this.#peek()))
+      items.push(formatCanonical(this.value(depth + 1)));
+    this.#at++;
+    return first === "[" ? `[${items.join()}]` : fieldsOf(items);
+  }
+  #peek() {
+    while (SEPARATORS.includes(this.text[this.#at] ?? "]"))
+      this.#at++;
+    return this.text.charAt(this.#at);
+  }
+  #string() {
+    const start = this.#at++;
+    while (this.text[this.#at] !== '"')
+      this.#at += this.text[this.#at] === "\\" ? 2 : 1;
+    const token = this.text.slice(start, ++this.#at);
+    return token.includes("\\") ? JSON.stringify(JSON.parse(token)) : token;
+  }
+  #word() {
+    const start = this.#at;
+    while (!`${SEPARATORS}]}`.includes(this.text[this.#at] ?? "]"))
+      this.#at++;
+    return canonicalWord(this.text.slice(start, this.#at));
+  }
+}
+function fieldsOf(items) {
+  const fields = new Map;
+  for (let i = 0;i < items.length; i += 2)
+    fields.set(items[i], items[i + 1]);
+  if (fields.size * 2 < items.length)
+    throw new SyntaxError("an object has a name twice");
+  return fields;
+}
+function canonicalWord(word) {
+  const [, sign, whole, fraction = "", exponent = "0"] = NUMBER2.exec(word) ?? [];
+  if (whole === undefined)
+    return word;
+  const digits = (whole + fraction).replace(/^0+/, "");
+  const significant = digits.replace(/0+$/, "");
+  if (significant === "")
+    return `${sign}0`;
+  const zeros = digits.length - significant.length;
+  return `${sign}${significant}e${Number(exponent) - fraction.length + zeros}`;
+}
+
+// src/testing/memory-calls.ts
+var MAX_RECORDED_REPLY_BYTES = 64 * 1024;
+
+class MemoryCalls {
+  key;
+  clock;
+  #records = new Map;
+  constructor(key, clock) {
+    this.key = key;
+    this.clock = clock;
+  }
+  async runOnce({ id, ttlMs }, data, run) {
+    const message = formatCanonical(parseCanonical(data) ?? data.join());
+    let record = this.#records.get(id);
+    if (record === undefined || record.expiresAt <= this.clock.nowMs()) {
+      const verdict = await run().catch((error) => {
+        if (HedgerowError2.is(error, "rejected") && isRecordedRejection(error))
+          return error;
+        throw error;
+      });
+      record = { message, verdict, expiresAt: this.clock.nowMs() + ttlMs };
+      this.#records.set(id, record);
+    }
+    if (record.message !== message) {
+      const problem = `${JSON.stringify(this.key)} has already handled a call with the id ${JSON.stringify(id)} and other data`;
+      throw new HedgerowError2("conflict", `${problem}: retry with that call's data for its result`);
+    }
+    if (record.verdict instanceof HedgerowError2)
+      throw record.verdict;
+    return record.verdict;
+  }
+}
+
+// src/testing/memory-key.ts
 class MemoryKey {
   options;
   stored;
-  #alarms = new Map;
+  #alarms;
+  #calls;
   #runner;
   #lastStep = Promise.resolve();
   constructor(options) {
     this.options = options;
-    const { prefix, keyState, stored, clock, node = missingNode() } = options;
+    const { prefix, key, keyState, stored, clock, node = missingNode() } = options;
     this.stored = stored;
+    this.#alarms = new MemoryAlarms(clock, keyState.namedAlarms);
+    this.#calls = new MemoryCalls(key, clock);
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
       clock: { wallMicros: () => clock.nowMs() * 1000 },
@@ -1711,7 +2018,7 @@ class MemoryKey {
     });
   }
   alarmOf(name = PLAIN) {
-    return this.#alarms.get(name) ?? null;
+    return this.#alarms.get(name);
   }
   alarmTimeOf(name) {
     if (this.options.keyState.namedAlarms?.has(name) !== true)
@@ -1722,46 +2029,92 @@ class MemoryKey {
   decode() {
     return this.options.keyState.json.decode(this.options.key, this.stored);
   }
-  async send(data, order) {
-    const { key, clock } = this.options;
+  async send(data, order, callId) {
     checkBytes("message", data, MAX_MESSAGE_BYTES);
-    return await this.#inTurn(async () => {
-      const dueBy = order === "due alarm first" ? clock.nowMs() : -Infinity;
-      for (const { name } of this.#inOrder().filter(({ at }) => at <= dueBy)) {
-        const alarm = this.alarmOf(name);
-        if (alarm === null || alarm.at > clock.nowMs())
-          continue;
-        await this.#ring(alarm).catch((error) => stderrLogger.warn("a due alarm has failed", { key, ...errorFields(error) }));
-      }
-      return await this.#step(data, null);
-    });
+    const run = async () => {
+      if (order === "due alarm first")
+        await this.#ringDueAlarms();
+      return await this.#step(data, null, callId && MAX_RECORDED_REPLY_BYTES);
+    };
+    return await this.#inTurn(callId ? () => this.#calls.runOnce(callId, data, run) : run);
   }
   ringAlarm(name) {
     return this.#inTurn(async () => {
-      const alarm = name === undefined ? this.#inOrder()[0] : this.alarmOf(name);
+      const alarm = name === undefined ? this.#alarms.inOrder()[0] : this.alarmOf(name);
       if (alarm)
         return await this.#ring(alarm);
       const named = name === undefined ? "" : ` ${JSON.stringify(name)}`;
       const problem = `the key ${JSON.stringify(this.options.key)} has no alarm${named}`;
-      throw new HedgerowError2("not_found", `${problem}: send a message that sets one`);
+      throw new HedgerowError3("not_found", `${problem}: send a message that sets one`);
     });
+  }
+  passTime(ms) {
+    const { key, clock } = this.options;
+    return this.#inTurn(async () => {
+      const endMs = clock.timeAfter("passTime", ms);
+      clock.advance(0);
+      const budget = new AttemptBudget;
+      const logged = new Set;
+      for (let alarm = this.#nextAlarm(endMs);alarm; alarm = this.#nextAlarm(endMs)) {
+        const { name, at } = alarm;
+        const named = name === PLAIN ? "" : ` ${JSON.stringify(name)}`;
+        budget.spend(`the alarm${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
+        await this.#ring(alarm).catch((error) => {
+          const failure = `${name} ${messageOf(error)}`;
+          if (!logged.has(failure))
+            this.#logFailure(name, error);
+          logged.add(failure);
+        });
+      }
+      clock.reach(endMs);
+    });
+  }
+  #nextAlarm(endMs) {
+    this.#alarms.applyPauses();
+    return this.#alarms.inOrder().find(({ at }) => at <= endMs);
+  }
+  async #ringDueAlarms() {
+    const { clock } = this.options;
+    const dueBy = clock.nowMs();
+    for (const { name } of this.#alarms.inOrder().filter(({ at }) => at <= dueBy)) {
+      const alarm = this.alarmOf(name);
+      if (alarm === null || alarm.at > clock.nowMs())
+        continue;
+      await this.#ring(alarm).catch((error) => this.#logFailure(name, error));
+    }
+  }
+  #logFailure(name, error) {
+    const fields = { key: this.options.key, ...name !== PLAIN && { name } };
+    stderrLogger.warn("a due alarm has failed", { ...fields, ...errorFields(error) });
   }
   async #ring(alarm) {
     this.options.clock.reach(alarm.at);
-    alarm.attempts++;
-    await this.#step(null, alarm);
-  }
-  #inOrder() {
-    return [...this.#alarms.values()].sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
+    try {
+      await this.#step(null, alarm);
+    } catch (error) {
+      this.#alarms.countFailure(alarm);
+      throw error;
+    }
   }
   #inTurn(step) {
     const result = this.#lastStep.then(step);
     this.#lastStep = result.catch(() => {});
     return result;
   }
-  async #step(data, firing) {
+  async #step(data, firing, maxRecordedBytes = Infinity) {
+    const outcome = await this.#callHandler(data, firing);
+    if (outcome.reply.length > maxRecordedBytes) {
+      const problem = `the reply of a call with an id has over ${maxRecordedBytes} bytes`;
+      throw new HedgerowError3("too_large", `${problem}: return less`);
+    }
+    if (firing !== null)
+      this.#alarms.remove(firing.name);
+    this.#commit(outcome);
+    return outcome.reply;
+  }
+  async #callHandler(data, firing) {
     const { prefix, key, clock } = this.options;
-    const named = this.#inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
+    const named = this.#alarms.inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
     const request = {
       prefix,
       state: this.stored,
@@ -1771,23 +2124,20 @@ class MemoryKey {
       namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
       timeMs: clock.nowMs()
     };
-    const attempt = firing?.attempts ?? 1;
+    const attempt = (firing?.attempts ?? 0) + 1;
     const { signal } = new AbortController;
     try {
       const outcome = await this.#runner.run(request, { key, attempt, signal });
       checkBytes("reply", outcome.reply, MAX_MESSAGE_BYTES);
-      if (firing !== null)
-        this.#alarms.delete(firing.name);
-      this.#commit(outcome);
-      return outcome.reply;
+      return outcome;
     } catch (cause) {
       if (isRejected(cause)) {
         const { message, code, text } = cause;
-        throw new HedgerowError2("rejected", message, { rejection: { code, text } });
+        throw new HedgerowError3("rejected", message, { rejection: { code, text } });
       }
-      if (HedgerowError2.is(cause, "no_handler") && this.#hasNewerState())
+      if (HedgerowError3.is(cause, "no_handler") && this.#hasNewerState())
         throw cause;
-      throw new HedgerowError2("handler_failed", messageOf(cause), { cause });
+      throw new HedgerowError3("handler_failed", messageOf(cause), { cause });
     }
   }
   #hasNewerState() {
@@ -1799,26 +2149,9 @@ class MemoryKey {
     if (outcome.delete)
       this.#alarms.clear();
     const now = this.options.clock.nowMs();
-    this.#changeAlarm(PLAIN, outcome, now);
+    this.#alarms.change(PLAIN, outcome, now);
     for (const change of outcome.namedAlarms ?? [])
-      this.#changeAlarm(change.name, change, now);
-  }
-  #changeAlarm(name, change, now) {
-    const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
-    const { clock } = this.options;
-    if (cancelAlarm)
-      this.#alarms.delete(name);
-    if (inMs === undefined)
-      return;
-    const at = Math.ceil(Math.max(now, alarmAtMs ?? now + inMs));
-    const attempts = name !== PLAIN && inMs === 0 ? this.alarmOf(name)?.attempts ?? 0 : 0;
-    this.#alarms.set(name, {
-      name,
-      inMs,
-      at,
-      shownAt: alarmAtMs === undefined ? clock.shownMs() + inMs : at,
-      attempts
-    });
+      this.#alarms.change(change.name, change, now);
   }
 }
 function missingNode() {
@@ -1847,9 +2180,13 @@ class OfflineClock {
     this.#setMs = ms;
   }
   advance(ms) {
-    if (!Number.isSafeInteger(ms) || ms < 0)
-      throw new TypeError("advance: the duration is invalid: give whole milliseconds, at least 0");
-    this.set("advance: the new time", new Date(this.nowMs() + ms));
+    this.#setMs = this.timeAfter("advance", ms);
+  }
+  timeAfter(what, ms) {
+    const time = new Date(this.nowMs() + ms).getTime();
+    if (Number.isSafeInteger(ms) && ms >= 0 && !Number.isNaN(time))
+      return time;
+    throw new TypeError(`${what}: the duration is invalid: give whole milliseconds, at least 0`);
   }
   reach(ms) {
     if (this.#setMs === null)
@@ -1869,9 +2206,16 @@ function offlineActor(declaration, options = {}) {
   const key = actorKey("offlineActor", keyState, id);
   const stored = storedOf(options, keyState.json.version);
   const memory = new MemoryKey({ prefix: keyState.prefix, key, keyState, stored, clock, node });
-  const send = (message) => memory.send(new TextEncoder().encode(message), "due alarm first");
+  const site = { key, warnings: warningsOf(stderrLogger, keyState) };
+  const callsWith = (idOf) => actorCalls(keyState, site, (message) => memory.send(new TextEncoder().encode(message), "due alarm first", idOf()));
   return {
-    call: actorCalls(keyState, { key, warnings: warningsOf(stderrLogger, keyState) }, send),
+    call: callsWith(() => {
+      return;
+    }),
+    with(callOptions) {
+      checkOwnerCall("with", {}, callOptions);
+      return callsWith(() => callIdOf(callOptions));
+    },
     get state() {
       return memory.decode();
     },
@@ -1889,6 +2233,7 @@ function offlineActor(declaration, options = {}) {
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
+    passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name)
   };
@@ -1938,6 +2283,7 @@ function offlineKey(handlers, options = {}) {
       const bytes = isBytes(data) ? new Uint8Array(data) : new TextEncoder().encode(data);
       return await memory.send(bytes, "ignore alarm");
     },
+    passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name)
   };
@@ -1946,7 +2292,7 @@ function offlineKey(handlers, options = {}) {
 import {
   connect,
   createClient,
-  HedgerowError as HedgerowError4
+  HedgerowError as HedgerowError5
 } from "#client";
 
 // src/testing/find-command.ts
@@ -2011,7 +2357,7 @@ function isProgram(path) {
 // src/testing/test-node-call.ts
 import { request } from "node:http";
 import { json } from "node:stream/consumers";
-import { HedgerowError as HedgerowError3 } from "#client";
+import { HedgerowError as HedgerowError4 } from "#client";
 async function callTestNode(address, route, argument = "") {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
   const response = await new Promise((resolve, reject) => {
@@ -2023,9 +2369,10 @@ async function callTestNode(address, route, argument = "") {
   const { code, message, details } = body;
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute)
-    throw new HedgerowError3(code, message);
+    throw new HedgerowError4(code, message);
   const problem = "the command hedgerow is older than this client";
-  throw new HedgerowError3("not_supported", `${problem}: install release 0.6.0 or later`);
+  const release = route.startsWith("ring-named-alarm") ? "0.9.0" : "0.6.0";
+  throw new HedgerowError4("not_supported", `${problem}: install release ${release} or later`);
 }
 
 // src/testing/test-node-process.ts
@@ -2104,6 +2451,11 @@ async function startNode(options = {}) {
       checkText2("ringAlarm: key", key);
       await callTestNode(address, "ring-alarm", key);
     },
+    async ringNamedAlarm(key, name) {
+      checkText2("ringNamedAlarm: key", key);
+      checkText2("ringNamedAlarm: name", name);
+      await callTestNode(address, `ring-named-alarm?name=${encodeURIComponent(name)}`, key);
+    },
     async runSchedule(name) {
       checkText2("runSchedule: name", name);
       const { time } = await callTestNode(address, "run-schedule", name);
@@ -2112,7 +2464,7 @@ async function startNode(options = {}) {
       if (run !== undefined)
         return run;
       const problem = `the run has left the history of ${JSON.stringify(name)}`;
-      throw new HedgerowError4("not_found", `${problem}: do not delete the schedule meanwhile`);
+      throw new HedgerowError5("not_found", `${problem}: do not delete the schedule meanwhile`);
     },
     stop,
     [Symbol.asyncDispose]: stop

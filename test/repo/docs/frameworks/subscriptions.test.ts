@@ -174,6 +174,7 @@ describe.each([...LANGUAGES])("%s", (language) => {
 
     await fire("ann", "renew");
     await waitFor("a payment", async () => (await daysOf("ann")).renew === 30);
+    await untilRowHas("ann", "active");
     expect([await daysOf("ann"), bank.charges]).toEqual([{ renew: 30 }, 2]);
   });
 

@@ -556,6 +556,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...inFolder("interop", "{client,attach,update,watch}-trial", "client-races"),
       ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
       "test/release/from-clone.test.ts",
+      "test/repo/docs/year.test.ts",
     ],
     wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS],
     lanes: 1,

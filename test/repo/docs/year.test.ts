@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { $ } from "bun";
+import { expectWithin, markTimed, Stopwatch } from "../../kit/real-time.ts";
 import { ROOT } from "./manual.ts";
 import { installedPython } from "./test-program.ts";
 
@@ -10,31 +11,48 @@ const EXAMPLE = join(ROOT, "examples/subscriptions");
 /** A test may install Python's packages, or compile Go's client. */
 const TIMEOUT_MS = 300_000;
 
+/** `passed` matches the runner's report, and captures the test's time with its unit. */
 const LANGUAGES = [
   {
     file: "test_subscription.py",
-    command: async () => [await installedPython(), "-B", "-m", "pytest", "-p", "no:cacheprovider"],
-    passed: / 1 passed /,
+    command: async () => [
+      await installedPython(),
+      "-B",
+      "-m",
+      "pytest",
+      "-p",
+      "no:cacheprovider",
+      "--durations=0",
+      "-vv",
+    ],
+    passed: /^([\d.]+)(s) call .* 1 passed in/ms,
   },
   {
     file: "go/subscription_test.go",
     command: async () => "go test -vet off -ldflags=-w -count 1 -v ./go".split(" "),
-    passed: /^--- PASS: TestTwelveRenewals/m,
+    passed: /^--- PASS: TestTwelveRenewals\w+ \(([\d.]+)(s)\)/m,
   },
   {
     file: "subscription.test.ts",
     command: async () => [process.execPath, "test", "./subscription.test.ts"],
-    passed: / 1 pass\n 0 fail/,
+    passed: / 1 pass\n 0 fail.*^Ran 1 test .*\[([\d.]+)(m?s)\]/ms,
   },
 ];
 
-test.each(LANGUAGES)(
-  "$file tests twelve renewals with one declined card in at most 15 lines",
-  async ({ file, command, passed }) => {
-    const source = readFileSync(join(EXAMPLE, file), "utf8");
-    const [body = ""] = /^(def test_|func Test|test\().*\S/ms.exec(source) ?? [];
-    expect(body.split("\n").length).toBeWithin(2, 16);
-    expect(await $`${await command()} 2>&1`.cwd(EXAMPLE).nothrow().text()).toMatch(passed);
-  },
-  TIMEOUT_MS,
-);
+markTimed(() => {
+  test.each(LANGUAGES)(
+    "$file tests twelve renewals with one declined card, in at most 15 lines and under a second",
+    async ({ file, command, passed }) => {
+      const source = readFileSync(join(EXAMPLE, file), "utf8");
+      const [body = ""] = /^(def test_|func Test|test\().*\S/ms.exec(source) ?? [];
+      expect(body.split("\n").length).toBeWithin(2, 16);
+      const stopwatch = new Stopwatch();
+      const report = await $`${await command()} 2>&1`.cwd(EXAMPLE).nothrow().text();
+      expect(report).toMatch(passed);
+      const [, time, unit] = passed.exec(report) ?? [];
+      const ms = Number(time) * (unit === "s" ? 1_000 : 1);
+      expectWithin("the test of a year", { ...stopwatch.read(), ms }, 1_000);
+    },
+    TIMEOUT_MS,
+  );
+});

@@ -40,6 +40,8 @@ type grant struct {
 	// The grant lasts for lease from sentAt, the time at which its request was sent.
 	lease  time.Duration
 	sentAt time.Time
+	// Whether the renewals share requests with many others. They are then retried no faster than they are due.
+	isShared bool
 
 	renew   func(context.Context) (lease time.Duration, err error)
 	release func(context.Context) error
@@ -133,6 +135,9 @@ func (cl *claim) keepAlive() {
 	now := time.Now()
 	if !now.Before(cl.renewAt) && !now.Before(cl.retryAt) {
 		cl.retryAt = now.Add(renewalRetryInterval(cl.lease))
+		if cl.grant.isShared {
+			cl.retryAt = now.Add(max(minRenewalInterval, renewalInterval(cl.lease)))
+		}
 		cl.renewals.Add(1)
 		go cl.renew(renewalTimeout(cl.lease))
 	}

@@ -73,7 +73,7 @@ type Client struct {
 	logTime   logTime
 	publisher *publisher
 	ephemeral ephemeralLock
-	schedules scheduleSet
+	schedules *scheduleSet
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
 	// The set of each open *recordSender.
@@ -128,6 +128,7 @@ func Connect(config Config) (*Client, error) {
 	}
 	c.recordsTimeout = cmp.Or(config.Timeout, spillTransferTimeout)
 	c.publisher = newPublisher(c)
+	c.schedules = newScheduleSet(c)
 	for _, address := range config.Addresses {
 		endpoint, err := newEndpoint(address, config, &c.blocks)
 		if err != nil {

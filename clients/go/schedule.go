@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -71,34 +70,21 @@ type schedule struct {
 	attempts, retries    int
 	timeout, grace       time.Duration
 	catchUp              bool
+
+	// Only the goroutine of run uses these fields.
+
+	// The last response. nil before the first.
+	previous *pb.AcquireRunResponse
+	// Whether the last call has failed, or its attempt was not confirmed. The next call may get that attempt.
+	mustAsk       bool
+	acquisitionID string
 }
 
-// scheduleSet holds the running schedules of a client.
-type scheduleSet struct {
-	mu       sync.Mutex
-	contexts map[*schedule]context.Context
-}
-
-// add adds s, and reports whether another schedule has its name. Ended schedules do not count.
-func (set *scheduleSet) add(ctx context.Context, s *schedule) (isDuplicate bool) {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	if set.contexts == nil {
-		set.contexts = map[*schedule]context.Context{}
-	}
-	set.contexts[s] = ctx
-	for other, otherCtx := range set.contexts {
-		if other != s && other.name == s.name && !hasEnded(otherCtx) {
-			return !hasEnded(ctx)
-		}
-	}
-	return false
-}
-
-func (set *scheduleSet) remove(s *schedule) {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	delete(set.contexts, s)
+// grantedAttempt is an attempt that a node has given to this process.
+type grantedAttempt struct {
+	run Run
+	// Why the attempt was not confirmed. nil if run.Held has its claim.
+	err error
 }
 
 // Schedule runs job at each time of a cron expression, such as "30 2 * * *" or "@every 30s", in one of the processes
@@ -159,26 +145,23 @@ func (s *schedule) run(ctx context.Context) error {
 	if isDuplicate {
 		s.logger.Warn("a schedule is declared twice in this client, and either job may run: give each job its own name")
 	}
-	var previous *pb.AcquireRunResponse
+	s.acquisitionID = rand.Text()
 	var outage failureFilter
 	for !hasEnded(ctx) {
-		sentAt := time.Now()
-		response, err := s.requestAttempt(ctx, previous)
+		granted, err := s.awaitAttempt(ctx)
+		s.mustAsk = err != nil || (granted != nil && granted.err != nil)
 		isOlderNode := err != nil && asError(err).reason == reasonUnknownCronForm
 		if isOlderNode {
 			err = newError(ErrNotSupported, nil, "@every and L need nodes of release 0.6.0: update the nodes")
 		}
 		switch {
 		case err == nil:
-			if overruled := response.OverruledBy; overruled != "" && overruled != previous.GetOverruledBy() {
-				s.logger.Warn("a process that started later has declared other times: following it", "declared", overruled)
-			}
-			previous, outage = response, nil
-			if response.Run != nil {
-				s.attempt(ctx, response, sentAt)
+			outage = nil
+			if granted != nil {
+				s.attempt(ctx, granted)
 			}
 		case hasEnded(ctx):
-		case previous == nil && !isOlderNode && asError(err).needsCorrection() && !asError(err).isOutsideScope():
+		case s.previous == nil && !isOlderNode && asError(err).needsCorrection() && !asError(err).isOutsideScope():
 			return err
 		default:
 			if outage.admit(asError(err)) {
@@ -190,47 +173,92 @@ func (s *schedule) run(ctx context.Context) error {
 	return nil
 }
 
-// requestAttempt waits for an attempt. The first request only declares the schedule, so a refusal comes at once.
-func (s *schedule) requestAttempt(ctx context.Context, previous *pb.AcquireRunResponse) (*pb.AcquireRunResponse, error) {
-	p := policy{what: s.what}
-	if previous != nil {
-		p.wait = maxWait
+// awaitAttempt returns nil if no attempt was due. The first request only declares the schedule, so a refusal comes at once.
+func (s *schedule) awaitAttempt(ctx context.Context) (*grantedAttempt, error) {
+	set := s.client.schedules
+	if s.previous != nil {
+		// Only a request that waits gets the reason why a schedule is not declared.
+		if !s.previous.Declared || !set.sharesWaits() {
+			return s.requestAttempt(ctx, maxWait)
+		}
+		if !s.mustAsk && !set.waits.untilDue(ctx, s.definition()) {
+			return nil, contextError(ctx, s.what, nil)
+		}
 	}
+	if !set.enterStart(ctx) {
+		return nil, contextError(ctx, s.what, nil)
+	}
+	defer set.starts.leave()
+	return s.requestAttempt(ctx, 0)
+}
+
+func (s *schedule) definition() *pb.AcquireRunRequest {
+	return &pb.AcquireRunRequest{
+		Name: s.name, Cron: s.cron, TimeZone: s.timeZone, Attempts: uint32(s.attempts), Retries: uint32(s.retries),
+		Timeout: optionalDuration(s.timeout), CatchUp: &s.catchUp, Worker: s.client.worker,
+	}
+}
+
+// requestAttempt calls AcquireRun, and confirms its attempt.
+func (s *schedule) requestAttempt(ctx context.Context, wait time.Duration) (*grantedAttempt, error) {
+	sentAt := time.Now()
+	response, err := s.acquire(ctx, wait)
+	if err != nil {
+		return nil, err
+	}
+	if overruled := response.OverruledBy; overruled != "" && overruled != s.previous.GetOverruledBy() {
+		s.logger.Warn("a process that started later has declared other times: following it", "declared", overruled)
+	}
+	s.previous = response
+	if response.Run == nil {
+		return nil, nil
+	}
+	return s.confirm(ctx, response, sentAt), nil
+}
+
+func (s *schedule) acquire(ctx context.Context, wait time.Duration) (*pb.AcquireRunResponse, error) {
 	// The response may contain an attempt, which would count as crashed unless it is reported.
-	waitID := rand.Text()
-	requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.wait+responseTimeout)
+	waitID, acquisitionID := rand.Text(), s.acquisitionID
+	requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+responseTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
 		time.AfterFunc(canceledOpenTime, cancel)
 		s.client.cancelWait(requestCtx, waitID)
 	})()
-	return call(requestCtx, s.client, p, api.AcquireRun, &pb.AcquireRunRequest{
-		Name: s.name, Cron: s.cron, TimeZone: s.timeZone, Attempts: uint32(s.attempts), Retries: uint32(s.retries),
-		Timeout: optionalDuration(s.timeout), CatchUp: &s.catchUp, Worker: s.client.worker,
-		Wait: durationpb.New(p.wait), Declared: previous.GetDeclared(), WaitId: &waitID,
-	})
+	request := s.definition()
+	request.Wait, request.Declared = durationpb.New(wait), s.previous.GetDeclared()
+	request.WaitId, request.AcquisitionId = &waitID, &acquisitionID
+	return call(requestCtx, s.client, policy{what: s.what, wait: wait}, api.AcquireRun, request)
 }
 
-// attempt holds a granted attempt while its job runs, and reports the outcome. A lost attempt reports nothing.
-func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, sentAt time.Time) {
-	c, token, holding := s.client, granted.Token, policy{what: s.what, allowedInClose: true}
-	run := Run{Time: granted.Run.Time.AsTime(), Attempt: int(granted.Run.Attempt)}
-	logger := s.logger.With("due", run.Time, "attempt", run.Attempt)
-	claim, err := c.confirm(ctx, "the attempt of "+s.what, grant{
-		id: token, lock: granted.Lock, lease: granted.Lease.AsDuration(), sentAt: sentAt,
+// confirm starts the renewals of an attempt, and returns when its job may start.
+func (s *schedule) confirm(ctx context.Context, granted *pb.AcquireRunResponse, sentAt time.Time) *grantedAttempt {
+	c, renewal := s.client, &pb.RenewRunRequest{Name: s.name, Token: granted.Token}
+	g := grant{
+		id: granted.Token, lock: granted.Lock, lease: granted.Lease.AsDuration(), sentAt: sentAt,
 		renew: func(ctx context.Context) (time.Duration, error) {
-			response, err := call(ctx, c, holding, api.RenewRun, &pb.RenewRunRequest{Name: s.name, Token: token})
+			response, err := call(ctx, c, policy{what: s.what, allowedInClose: true}, api.RenewRun, renewal)
 			return response.GetLease().AsDuration(), err
 		},
 		release: func(context.Context) error { return nil }, // FinishRun releases the lock
-	})
+	}
+	claim, err := c.confirm(ctx, "the attempt of "+s.what, c.schedules.renewals.add(renewal, g))
+	held := Held{Name: granted.Lock, Token: granted.Token, claim: claim}
+	return &grantedAttempt{Run{Time: granted.Run.Time.AsTime(), Attempt: int(granted.Run.Attempt), Held: held}, err}
+}
+
+// attempt runs the job of a confirmed attempt, and reports the outcome. A lost attempt reports nothing.
+func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
+	c, run, err := s.client, granted.run, granted.err
+	defer c.schedules.renewals.remove()
+	logger := s.logger.With("due", run.Time, "attempt", run.Attempt)
 	outcome := OutcomeInterrupted
 	if err == nil {
-		defer claim.release()
-		run.Held = Held{Name: granted.Lock, Token: token, claim: claim}
+		defer run.Held.claim.release()
+		s.acquisitionID = rand.Text()
 		outcome, err = s.callJob(ctx, run)
 	}
-	request := &pb.FinishRunRequest{Name: s.name, Token: token, Outcome: outcome}
+	request := &pb.FinishRunRequest{Name: s.name, Token: run.Held.Token, Outcome: outcome}
 	if err != nil {
 		logger.Error("a scheduled job did not succeed", "outcome", outcome, "error", err)
 		if err == errJobRunning {
@@ -243,6 +271,9 @@ func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, 
 		text := err.Error()
 		request.Error = strings.ToValidUTF8(text[:min(len(text), maxJobError)], "")
 	}
+	c.schedules.finishes <- struct{}{}
+	defer c.schedules.finishes.leave()
+	holding := policy{what: s.what, allowedInClose: true}
 	if _, err := call(context.WithoutCancel(ctx), c, holding, api.FinishRun, request); err != nil {
 		logger.Error("the outcome of a scheduled job is not recorded", "error", err)
 	}

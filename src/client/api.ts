@@ -1,5 +1,5 @@
 import type { Client } from "@connectrpc/connect";
-import type { ActorService, HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ActorService, HedgerowService, RunService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
 /** The client calls the batch methods by itself. */
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
@@ -7,8 +7,29 @@ type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites"
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 export type HedgerowClient = Methods & MethodExamples;
 
-/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of `ActorService`. */
-export type ProtocolClient = HedgerowClient & ActorMethods & ActorMethodExamples;
+/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of the other services. */
+export type ProtocolClient = HedgerowClient &
+  ActorMethods &
+  ActorMethodExamples &
+  RunMethods &
+  RunMethodExamples;
+
+type RunMethods = Client<typeof RunService>;
+
+type RunMethodExamples = {
+  /**
+   * @example
+   * const schedules = [{ name: "report", cron: "@every 1s" }];
+   * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
+   */
+  awaitRuns: RunMethods["awaitRuns"];
+  /**
+   * @example
+   * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+   * if (run) await client.renewRuns({ runs: [{ name: "report", token }] });
+   */
+  renewRuns: RunMethods["renewRuns"];
+};
 
 type ActorMethods = Client<typeof ActorService>;
 

@@ -54,7 +54,7 @@ export class UnconfirmedGrants {
   ): Promise<LeasedGrant | Taken> {
     const { name, acquisitionId = "" } = request;
     if (acquisitionId === "") return await take(request);
-    checkId(acquisitionId);
+    checkAcquisitionId(acquisitionId);
     const { clock } = this.options.runtime;
     const key = keyOf(request);
     const since = clock.now();
@@ -138,7 +138,8 @@ function keyOf({ name, acquisitionId = "" }: AcquisitionCall): string {
   return `${acquisitionId.length} ${acquisitionId}${name}`;
 }
 
-function checkId({ length }: string): void {
+/** Throws `invalid_argument`. */
+export function checkAcquisitionId({ length }: string): void {
   const { min, max } = ID_LENGTH;
   if (length < min || length > max)
     throw usageError(`acquisition_id must have ${min} to ${max} characters: give a new UUID`);

@@ -2,38 +2,41 @@ import { checkScheduleName, SCHEDULE_PREFIX } from "../api/checks/schedules.ts";
 import { HedgerowError } from "../errors.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
+import { checkAcquisitionId } from "../lock/unconfirmed-grants.ts";
 import { LINGER_MS, type RunResult, timedOutResult } from "../portable/call-job.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkName } from "../limits.ts";
-import type { CronTimetable } from "./cron-timetable.ts";
+import { ClientWorkers } from "./client-workers.ts";
+import { DueWaits, type WantedRun } from "./due-waits.ts";
 import { endRun } from "./end-run.ts";
-import type { ScheduleDefinition } from "./schedule-definition.ts";
 import { openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 import {
+  type PollingProcess,
   REFUSAL_CHECK_MS,
   SCHEDULE_LEASE_MS,
   type ScheduleParts,
-  ScheduleWorker,
+  type StartedRun,
   wallMs,
 } from "./schedule-worker.ts";
+import { StartWindow } from "./start-window.ts";
 
-/** Maximum definitions whose next times the node remembers between calls. */
-const MAX_WORKERS = 10_000;
+/** Maximum calls that wait. */
 const MAX_WAITING = 10_000;
 /** Maximum running attempts whose timeouts the node remembers. */
 const MAX_RUNNING = 10_000;
 /** Milliseconds without a renewal after which a client may have crashed. Clients renew each second. */
 const RENEWAL_OVERDUE_MS = 2_000;
 
-export interface RunRequest {
-  readonly definition: ScheduleDefinition;
-  /** Name of the client in the history. */
-  readonly worker: string;
+export interface RunRequest extends WantedRun {
   /** Whether the client's process has declared the schedule in an earlier call. */
   readonly isDeclared: boolean;
   readonly waitMs: number;
+  /** Milliseconds after which no attempt may begin, since its response could come too late. Default: no limit. */
+  readonly beginWithinMs?: number | undefined;
+  /** Random id that the client sends until it starts a job. Default: none, so a lost response counts as a crash. */
+  readonly acquisitionId?: string | undefined;
 }
 
 export interface RunResponse {
@@ -58,40 +61,20 @@ export interface LeasedRun {
  * schedule's lock. Only the rows have the attempt's state, so any node accepts its renewals and its result.
  */
 export class ClientRuns {
-  /**
-   * The workers by their definitions. A worker remembers the next time, so a client's calls cost the database nothing
-   * until then.
-   */
-  readonly #workers = new RecentMap<string, ScheduleWorker>(MAX_WORKERS);
-  readonly #waiting = new Set<RunRequest>();
-  /** End of each worker's last call, by the monotonic clock. */
-  readonly #askedAt = new WeakMap<ScheduleWorker, number>();
+  readonly workers: ClientWorkers;
+  readonly #dueWaits: DueWaits;
+  readonly #starts: StartWindow;
+  #waiting = 0;
   /** The attempt that this node has last seen running, by the schedule's name. It saves each renewal a read. */
   readonly #running = new RecentMap<string, { token: string; timeoutAt: number }>(MAX_RUNNING);
 
   constructor(
     private readonly parts: ScheduleParts,
     private readonly stopping: AbortSignal,
-  ) {}
-
-  get workers(): Iterable<ScheduleWorker> {
-    return this.#workers.values();
-  }
-
-  /** Whether a client waits at this node for a run of the schedule. */
-  hasWaiter(name: string): boolean {
-    return this.#waiting.values().some(({ definition }) => definition.name === name);
-  }
-
-  /** Milliseconds since a client has asked this node for a run by these times: 0 while one waits, undefined if none has. */
-  declarationAgeMs(name: string, timetable: CronTimetable): number | undefined {
-    const matches = ({ definition }: RunRequest | ScheduleWorker) =>
-      definition.name === name && definition.timetable.equals(timetable);
-    if (this.#waiting.values().some(matches)) return 0;
-    const workers = this.#workers.values().filter(matches);
-    const times = workers.map((worker) => this.#askedAt.get(worker) ?? -Infinity);
-    const ageMs = this.parts.runtime.clock.now() - Math.max(...times);
-    return ageMs < Infinity ? ageMs : undefined;
+  ) {
+    this.workers = new ClientWorkers(parts);
+    this.#dueWaits = new DueWaits(parts.runtime.clock, this.workers);
+    this.#starts = new StartWindow(parts.runtime.clock, stopping);
   }
 
   /**
@@ -99,36 +82,36 @@ export class ClientRuns {
    * refused, a call that waits throws `not_supported` soon, which clients log and repeat. Their first call does not
    * wait, and succeeds: its error would end the program.
    */
-  async acquire(request: RunRequest, { signal }: CallOptions): Promise<RunResponse> {
+  async acquire(request: RunRequest, call: CallOptions): Promise<RunResponse> {
     checkName(request.worker, "worker");
-    if (this.#waiting.size >= MAX_WAITING) {
-      const message = `${MAX_WAITING} clients wait for runs at this node already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    const worker = this.#workerFor(request.definition);
+    if (request.acquisitionId) checkAcquisitionId(request.acquisitionId);
+    using wait = this.#enterWait(call);
+    using used = this.workers.use(request.definition);
+    const { worker } = used;
     if (!request.isDeclared) worker.declare();
-    const ended = anySignal(signal ?? this.stopping, this.stopping);
-    this.#waiting.add(request);
     const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
-    const started = await worker.next(request.worker, ended.signal, waitMs).finally(() => {
-      this.#waiting.delete(request);
-      this.#askedAt.set(worker, this.parts.runtime.clock.now());
-      ended.leave();
-    });
+    const polled = await worker.next(this.#callerOf(request, wait.signal), wait.signal, waitMs);
     const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };
-    if (started === null) {
+    if (polled === null) {
       this.stopping.throwIfAborted();
       if (worker.failure !== null) throw worker.failure;
-      if (worker.refusal !== null && waitMs > 0 && !signal?.aborted) throw worker.refusal;
+      if (worker.refusal !== null && waitMs > 0 && !call.signal?.aborted) throw worker.refusal;
       return { ...known, leased: null };
     }
     worker.wake(); // another node may record the end
-    const { run, held } = started;
-    const { name: lock, token, heldForMs } = held;
-    held.lease.invalidate(Number(token)); // the client renews the lock
-    this.#running.set(request.definition.name, { token, timeoutAt: timeoutAt(started.state) });
-    this.#host(request.definition.name, token);
-    return { ...known, leased: { run, lock, token, heldForMs: reportedLeaseMs(heldForMs) } };
+    const leased = "held" in polled ? this.#lease(request.definition.name, polled) : polled;
+    return { ...known, leased };
+  }
+
+  /** Waits until some of the schedules have a due attempt, and returns their positions. Begins no attempt. */
+  async awaitDue(
+    wanted: readonly WantedRun[],
+    waitMs: number,
+    call: CallOptions,
+  ): Promise<number[]> {
+    for (const { worker } of wanted) checkName(worker, "worker");
+    using wait = this.#enterWait(call);
+    return await this.#dueWaits.wait(wanted, waitMs, wait.signal);
   }
 
   /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
@@ -138,8 +121,11 @@ export class ClientRuns {
     // Before its timeout an attempt ends with its lock, so the renewal itself fails then.
     const isInTime = known?.token === token && wallMs(runtime.clock) < known.timeoutAt;
     const isTimedOut = !isInTime && (await this.#checkTimeout(name, token, call));
-    const { heldForMs } = await locks.leases
-      .renew(`${SCHEDULE_PREFIX}${name}`, SCHEDULE_LEASE_MS, token, call)
+    const { heldForMs } = await this.#starts
+      .measure(
+        name,
+        locks.leases.renew(`${SCHEDULE_PREFIX}${name}`, SCHEDULE_LEASE_MS, token, call),
+      )
       .catch((error: unknown) => {
         throw HedgerowError.is(error, "claim_lost") ? runLostError(name) : error;
       });
@@ -152,7 +138,7 @@ export class ClientRuns {
    * process has taken the lock first.
    */
   async finish(name: string, token: string, end: RunResult, call: CallOptions): Promise<StoredRun> {
-    let state = await this.#stateWith(name, token, call);
+    let state = await this.#starts.measure(name, this.#stateWith(name, token, call));
     if (openRun(state)?.token === token) {
       const isLate = this.#overdueMs(state) >= 0;
       const actual = isLate ? timedOutResult(state.timeoutMs ?? 0) : end;
@@ -163,6 +149,60 @@ export class ClientRuns {
     const run = state.runs.find((each) => each.token === token) as StoredRun;
     if (run.outcome === "interrupted" && end.outcome !== "interrupted") throw runLostError(name);
     return run;
+  }
+
+  /** Counts a call that waits. Its signal also aborts when the node stops. Throws `overloaded`. */
+  #enterWait({ signal }: CallOptions): { readonly signal: AbortSignal } & Disposable {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} clients wait for runs at this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const ended = anySignal(signal ?? this.stopping, this.stopping);
+    const leave = () => {
+      this.#waiting--;
+      ended.leave();
+    };
+    return { signal: ended.signal, [Symbol.dispose]: leave };
+  }
+
+  #callerOf(request: RunRequest, signal: AbortSignal): PollingProcess<LeasedRun> {
+    const { clock } = this.parts.runtime;
+    const { name } = request.definition;
+    const beginBy = clock.now() + (request.beginWithinMs ?? Infinity);
+    const acquisition = request.acquisitionId || undefined;
+    const admit: PollingProcess<LeasedRun>["admit"] = async (poll) => {
+      using start = await this.#starts.enter({ signal, timeoutMs: beginBy - clock.now() });
+      const polled = start && (await poll());
+      // A client with an id limits its own starts, and may have no reason to renew for a second.
+      if (polled !== null && "held" in polled && !acquisition) start?.keepFor(name);
+      return polled;
+    };
+    const caller = { name: request.worker, admit };
+    if (acquisition === undefined) return caller;
+    const regain = (run: StoredRun) => this.#regain(name, run, { signal });
+    return { ...caller, acquisition, regain };
+  }
+
+  /** Hands a started attempt to its client. */
+  #lease(name: string, { run, state, held }: StartedRun): LeasedRun {
+    const { name: lock, token, heldForMs } = held;
+    held.lease.invalidate(Number(token)); // the client renews the lock
+    this.#running.set(name, { token, timeoutAt: timeoutAt(state) });
+    this.#host(name, token);
+    return { run, lock, token, heldForMs: reportedLeaseMs(heldForMs) };
+  }
+
+  /** Renews an attempt whose job the client has not started. Returns null if the attempt has ended. */
+  async #regain(name: string, run: StoredRun, call: CallOptions): Promise<LeasedRun | null> {
+    const { token = "" } = run;
+    try {
+      const { heldForMs } = await this.renew(name, token, call);
+      return { run, lock: `${SCHEDULE_PREFIX}${name}`, token, heldForMs };
+    } catch (error) {
+      if (HedgerowError.is(error, "claim_lost")) return null;
+      throw error;
+    }
   }
 
   /** Lets other nodes follow the attempt until its next renewal is overdue. */
@@ -184,14 +224,6 @@ export class ClientRuns {
     }
     this.#running.set(name, { token, timeoutAt: timeoutAt(state) });
     return overdueMs >= 0;
-  }
-
-  #workerFor(definition: ScheduleDefinition): ScheduleWorker {
-    const key = JSON.stringify(definition);
-    if (!this.#workers.has(key)) this.parts.monitor.onDeclared(definition);
-    const worker = this.#workers.get(key) ?? new ScheduleWorker(definition, "", this.parts);
-    this.#workers.set(key, worker);
-    return worker;
   }
 
   /** Reads the state, which must have an attempt with this token. */

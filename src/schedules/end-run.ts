@@ -13,7 +13,8 @@ export function endRun(
 ): ScheduleState {
   const [run, ...older] = state.runs as [StoredRun, ...StoredRun[]];
   const reason = error?.slice(0, MAX_ERROR_LENGTH).toWellFormed();
-  const runs = [{ ...run, host: undefined, ended: now, outcome, error: reason }, ...older];
+  const end = { host: undefined, acquisition: undefined, ended: now, outcome, error: reason };
+  const runs = [{ ...run, ...end }, ...older];
   const ended = { ...state, runs, retries: undefined, timeoutMs: undefined };
   if (outcome === "interrupted") return ended;
   const progress = run.manual ? state.progress : { ...state.progress, done: true };

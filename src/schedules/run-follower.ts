@@ -20,6 +20,11 @@ export class RunFollower {
     private readonly peers: Pick<SchedulePeers, "isMember" | "followRun">,
   ) {}
 
+  /** The attempt that the last poll has found running; else null. */
+  get run(): StoredRun | null {
+    return this.#run;
+  }
+
   /** Whether the host has confirmed the attempt at the last check. */
   get isConfirmed(): boolean {
     return this.#confirmedUntil !== null;

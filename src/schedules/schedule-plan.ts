@@ -48,6 +48,8 @@ export interface Contender {
   readonly address: string;
   /** Address of the node that takes the lock, also for a client. */
   readonly host: string;
+  /** Id of a client's request, with which it gets the attempt again after a lost response. */
+  readonly acquisition?: string | undefined;
   /** When the process declared the schedule. */
   readonly declaredAt: number;
   /** Whether its expression and zone have yet to replace the stored ones. */
@@ -221,7 +223,7 @@ export class SchedulePlan {
       const crashes = this.state.crashes + Number(!open.manual && !isOvertaken);
       const runs = this.state.runs.slice(1);
       this.#set({ runs, crashes, retries: undefined, timeoutMs: undefined });
-      this.#record({ ...open, ...crashed, host: undefined });
+      this.#record({ ...open, ...crashed, host: undefined, acquisition: undefined });
     }
     const { time, attempt, done } = this.state.progress;
     if (isOvertaken && !done && attempt > 0) this.#record({ time, attempt, node: "", ...crashed });
@@ -364,10 +366,10 @@ export class SchedulePlan {
   }
 
   #begin(which: Pick<StoredRun, "time" | "attempt" | "manual">): StoredRun {
-    const { name: node, address, host, definition } = this.contender;
+    const { name: node, address, host, acquisition, definition } = this.contender;
     const { retries, timeoutMs } = definition;
     const mark = this.isOverruled && ({ overruled: true } as const);
-    const run = { ...which, node, began: this.now, token: this.token, host, ...mark };
+    const run = { ...which, node, began: this.now, token: this.token, host, acquisition, ...mark };
     this.#set({ runs: [run, ...this.state.runs], retries, timeoutMs: timeoutMs ?? undefined });
     if (!this.isOverruled) this.#set({ declaredBy: address });
     return run;

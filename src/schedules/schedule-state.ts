@@ -36,6 +36,8 @@ export interface StoredRun {
   readonly token?: string | undefined;
   /** Address of the node that has begun the attempt, while it runs. Releases before 0.7.0 write none. */
   readonly host?: string | undefined;
+  /** Id of the client's request for the attempt, while it runs. Releases before 0.9.0 write none. */
+  readonly acquisition?: string | undefined;
   /** Set if a pause has skipped the time. */
   readonly paused?: true | undefined;
   /** Set if the attempt's process has declared another expression or zone than the stored one. */
@@ -191,6 +193,7 @@ const RUN: Checks<StoredRun> = {
   manual: optional(isTrue),
   token: optional(isText),
   host: optional(isText),
+  acquisition: optional(isText),
   paused: optional(isTrue),
   overruled: optional(isTrue),
 };

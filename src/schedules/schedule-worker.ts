@@ -60,6 +60,25 @@ export interface StartedRun {
   readonly held: HeldLock;
 }
 
+/** A process for which a worker polls. `Other` is a result other than a started attempt. */
+export interface PollingProcess<Other> {
+  /** Name in the history. */
+  readonly name: string;
+  /** See `Contender.acquisition`. */
+  readonly acquisition?: string | undefined;
+  /** Called with a running attempt that has the caller's `acquisition`. Returns null if that attempt has ended. */
+  readonly regain?: (run: StoredRun) => Promise<Other | null>;
+  /** The result if an attempt is due. The worker then begins none. */
+  readonly ifDue?: Other;
+  /** Replaces the node's limit of polls. Returns null if it has not called `poll`. */
+  readonly admit?: (poll: () => Promise<Polled<Other>>) => Promise<Polled<Other>>;
+}
+
+type ProcessNames = Pick<PollingProcess<never>, "name" | "acquisition">;
+
+/** The result of a poll; null: no attempt is due. */
+export type Polled<Other> = StartedRun | Other | null;
+
 export function scheduleLock({ locks }: Pick<ScheduleParts, "locks">, name: string): NamedLock {
   return locks.lock(`${SCHEDULE_PREFIX}${name}`, { leaseMs: SCHEDULE_LEASE_MS });
 }
@@ -133,6 +152,11 @@ export class ScheduleWorker {
     return !this.#isNew;
   }
 
+  /** Whether the worker reads the rows now, or is about to. */
+  get isPolling(): boolean {
+    return this.#now() >= this.#pollAt;
+  }
+
   /** Whether the expression is refused, or the next poll may find that it is. */
   get mayBeRefused(): boolean {
     return this.refusal !== null || (this.#isNew && this.#currentRefusal() !== null);
@@ -156,19 +180,23 @@ export class ScheduleWorker {
   }
 
   /**
-   * Waits for the next attempt and starts it. `name` is that of the process in the history. Returns null when `signal`
-   * aborts, or when `waitMs` has passed. A poll in progress is completed first. The caller must call `wake` if the
-   * attempt may not be the last of its time.
+   * Waits for the next attempt and starts it. Returns null when `signal` aborts, or when `waitMs` has passed. A poll in
+   * progress is completed first. The caller must call `wake` if the attempt may not be the last of its time.
    */
-  async next(name: string, signal: AbortSignal, waitMs = Infinity): Promise<StartedRun | null> {
+  async next<Other = never>(
+    caller: PollingProcess<Other>,
+    signal: AbortSignal,
+    waitMs = Infinity,
+  ): Promise<Polled<Other>> {
     const { clock } = this.parts.runtime;
     const until = clock.now() + waitMs;
+    if (isGrantedTo(caller, this.#follower.run)) this.wake();
     while (!signal.aborted) {
       if (this.refusal !== null && this.#currentRefusal() === null) this.#endRefusal();
       if (this.#absence.dueInMs <= 0 && (await this.#absence.check(signal))) this.wake();
       const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
       if (hasJumped || this.#now() >= this.#pollAt) {
-        const started = await this.#pollOrPause(name, signal);
+        const started = await this.#pollOrPause(caller, signal);
         if (started !== null) return started;
       }
       const leftMs = until - clock.now();
@@ -191,7 +219,10 @@ export class ScheduleWorker {
     this.wake();
   }
 
-  async #pollOrPause(name: string, signal: AbortSignal): Promise<StartedRun | null> {
+  async #pollOrPause<Other>(
+    caller: PollingProcess<Other>,
+    signal: AbortSignal,
+  ): Promise<Polled<Other>> {
     const { runtime, polls, monitor } = this.parts;
     const wakes = this.#wakes;
     this.#clockOffset = this.#now() - runtime.clock.now();
@@ -201,7 +232,8 @@ export class ScheduleWorker {
       if (this.#follower.isConfirmed && (await this.#waitsForRun(signal))) return null;
       // A process may have declared the expression again since the last check.
       if (this.#absence.abandoned !== null) await this.#absence.check(signal);
-      const started = await polls.run(operation, 0, () => this.#poll(name, signal));
+      const poll = () => this.#poll(caller, signal);
+      const started = await (caller.admit?.(poll) ?? polls.run(operation, 0, poll));
       if (started === null) await this.#waitsForRun(signal);
       return started;
     } catch (error) {
@@ -226,17 +258,24 @@ export class ScheduleWorker {
     return waitMs > 0;
   }
 
-  async #poll(name: string, signal: AbortSignal): Promise<StartedRun | null> {
-    const expectsRun = this.#expectsRun;
-    this.#expectsRun = false;
+  async #poll<Other>(caller: PollingProcess<Other>, signal: AbortSignal): Promise<Polled<Other>> {
+    const { ifDue, regain } = caller;
+    const expectsRun = this.#expectsRun && ifDue === undefined;
+    if (expectsRun) this.#expectsRun = false;
     const { rows, peers } = this.parts;
     const schedule = this.definition.name;
     const read = expectsRun ? null : await rows.readUnlessRunning(schedule, { signal });
     const running = read !== null && "running" in read ? read.running : null;
-    const plan = read === null || "running" in read ? null : this.#plan(name, read);
+    const plan = read === null || "running" in read ? null : this.#plan(caller, read);
     if (running === null) this.#follower.follow(null);
     if (plan?.isChanged === false) return this.#schedulePoll(plan);
+    if (ifDue !== undefined && plan?.run) return ifDue;
+    this.#expectsRun = false;
+    const regained = isGrantedTo(caller, running) ? await regain?.(running) : null;
+    if (regained) return regained;
     const held = await tryScheduleLock(this.parts, schedule, signal);
+    // The holder may be the caller's own attempt, which only a read shows.
+    if (held === null && expectsRun && regain) return await this.#poll(caller, signal);
     this.#follower.follow(held === null ? running : null);
     if (held === null) return this.#scheduleRetry(plan);
     // Other workers may read the attempt before its writes have returned.
@@ -244,7 +283,9 @@ export class ScheduleWorker {
     let started: StartedRun | null = null;
     try {
       const stored = await rows.read(schedule, { signal });
-      started = await this.#writePlan(this.#plan(name, stored, held.token), held, signal);
+      const locked = this.#plan(caller, stored, held.token);
+      if (ifDue !== undefined && locked.run !== null) return ifDue;
+      started = await this.#writePlan(locked, held, signal);
       return started;
     } finally {
       if (started === null) {
@@ -265,10 +306,11 @@ export class ScheduleWorker {
     return null;
   }
 
-  #plan(name: string, stored: StoredSchedule, token?: string): SchedulePlan {
+  #plan({ name, acquisition }: ProcessNames, stored: StoredSchedule, token?: string): SchedulePlan {
     const { definition, address } = this;
     const { peers } = this.parts;
     const own = {
+      acquisition,
       declaredAt: this.#declaredAt,
       isNew: this.#isNew,
       unstartedTokens: this.#unstartedTokens,
@@ -381,4 +423,8 @@ export class ScheduleWorker {
   #now(): number {
     return wallMs(this.parts.runtime.clock);
   }
+}
+
+function isGrantedTo({ acquisition }: ProcessNames, run: StoredRun | null): run is StoredRun {
+  return acquisition !== undefined && run?.acquisition === acquisition;
 }

@@ -54,6 +54,8 @@ export class Schedules {
   readonly #parts: ScheduleParts;
   /** The workers of the program's schedules, with the promises of their ends. */
   readonly #workers = new Map<ScheduleWorker, Promise<void>>();
+  /** The latest of these workers for each name. An earlier one has ended, or waits only for its last job. */
+  readonly #workersByName = new Map<string, ScheduleWorker>();
   /** The program's declarations by name, oldest first. Only the first of each name has a worker. */
   readonly #declared = new Map<string, readonly LocalSchedule[]>();
   readonly #abandoned: AbandonedHandlers;
@@ -147,7 +149,7 @@ export class Schedules {
   declarationAgeMs({ name, cron, timeZone }: Declaration): number | undefined {
     const timetable = CronTimetable.parse(cron, timeZone);
     if (this.#declared.get(name)?.[0]?.definition.timetable.equals(timetable)) return 0;
-    return this.clients.declarationAgeMs(name, timetable);
+    return this.clients.workers.declarationAgeMs(name, timetable);
   }
 
   #remove(schedule: LocalSchedule): void {
@@ -161,7 +163,12 @@ export class Schedules {
 
   #startWorker(schedule: LocalSchedule): void {
     const worker = new ScheduleWorker(schedule.definition, this.options.self, this.#parts);
-    const ended = this.#work(worker, schedule).finally(() => this.#workers.delete(worker));
+    const { name } = schedule.definition;
+    this.#workersByName.set(name, worker);
+    const ended = this.#work(worker, schedule).finally(() => {
+      this.#workers.delete(worker);
+      if (this.#workersByName.get(name) === worker) this.#workersByName.delete(name);
+    });
     this.#workers.set(worker, ended);
   }
 
@@ -170,7 +177,7 @@ export class Schedules {
     worker.declare();
     try {
       for (;;) {
-        const started = await worker.next(name, schedule.stopping);
+        const started = await worker.next({ name }, schedule.stopping);
         if (started === null) return;
         const isDone = await runJob(this.#parts, schedule, started);
         this.#parts.peers.hosted.end(worker.definition.name, started.held.token);
@@ -184,9 +191,8 @@ export class Schedules {
   /** Returns whether the program or a waiting client declares the schedule. */
   #onWakeUp(name: string, isDeleted: boolean): boolean {
     if (isDeleted) this.monitor.stats.delete(name);
-    for (const worker of [...this.#workers.keys(), ...this.clients.workers]) {
-      if (worker.definition.name === name) worker.wake();
-    }
-    return this.#declared.has(name) || this.clients.hasWaiter(name);
+    this.#workersByName.get(name)?.wake();
+    this.clients.workers.wake(name);
+    return this.#declared.has(name) || this.clients.workers.hasWaiter(name);
   }
 }

@@ -22,6 +22,7 @@ import { PUBLISHING } from "./cases/publishing.ts";
 import { REASONS } from "./cases/reasons.ts";
 import { REJECTIONS } from "./cases/rejections.ts";
 import { RETRIES } from "./cases/retries.ts";
+import { SCHEDULES } from "./cases/schedules.ts";
 import { SCOPES } from "./cases/scopes.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
@@ -53,6 +54,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   fences: FENCES,
   pages: PAGES,
   updates: UPDATES,
+  schedules: SCHEDULES,
   watches: WATCHES,
   "starts of watches": WATCH_STARTS,
   "watches by single streams": singly(WATCHES),

@@ -24,6 +24,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// HedgerowServiceName is the fully-qualified name of the HedgerowService service.
 	HedgerowServiceName = "hedgerow.v1.HedgerowService"
+	// RunServiceName is the fully-qualified name of the RunService service.
+	RunServiceName = "hedgerow.v1.RunService"
 	// ActorServiceName is the fully-qualified name of the ActorService service.
 	ActorServiceName = "hedgerow.v1.ActorService"
 )
@@ -240,6 +242,10 @@ const (
 	// HedgerowServiceLookUpSharderProcedure is the fully-qualified name of the HedgerowService's
 	// LookUpSharder RPC.
 	HedgerowServiceLookUpSharderProcedure = "/hedgerow.v1.HedgerowService/LookUpSharder"
+	// RunServiceAwaitRunsProcedure is the fully-qualified name of the RunService's AwaitRuns RPC.
+	RunServiceAwaitRunsProcedure = "/hedgerow.v1.RunService/AwaitRuns"
+	// RunServiceRenewRunsProcedure is the fully-qualified name of the RunService's RenewRuns RPC.
+	RunServiceRenewRunsProcedure = "/hedgerow.v1.RunService/RenewRuns"
 	// ActorServiceGetActorProcedure is the fully-qualified name of the ActorService's GetActor RPC.
 	ActorServiceGetActorProcedure = "/hedgerow.v1.ActorService/GetActor"
 	// ActorServiceChangeAlarmProcedure is the fully-qualified name of the ActorService's ChangeAlarm
@@ -557,7 +563,7 @@ type HedgerowServiceClient interface {
 	// Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 	//
 	// - `not_found`: there is no such schedule.
-	// - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+	// - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
 	// - `unavailable`: a member did not report whether it declares the schedule. Try again.
 	// - `not_supported`: the log's format has no deletions. The message names the fix.
 	DeleteSchedule(context.Context, *DeleteScheduleRequest) (*DeleteScheduleResponse, error)
@@ -569,8 +575,8 @@ type HedgerowServiceClient interface {
 	// 3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
 	// 4. Call FinishRun with the job's outcome, and return to step 1.
 	//
-	// An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-	// While the schedule is paused, the call returns only manual runs.
+	// An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+	// gets its attempt. While the schedule is paused, the call returns only manual runs.
 	//
 	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
 	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -2117,7 +2123,7 @@ type HedgerowServiceHandler interface {
 	// Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 	//
 	// - `not_found`: there is no such schedule.
-	// - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+	// - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
 	// - `unavailable`: a member did not report whether it declares the schedule. Try again.
 	// - `not_supported`: the log's format has no deletions. The message names the fix.
 	DeleteSchedule(context.Context, *DeleteScheduleRequest) (*DeleteScheduleResponse, error)
@@ -2129,8 +2135,8 @@ type HedgerowServiceHandler interface {
 	// 3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
 	// 4. Call FinishRun with the job's outcome, and return to step 1.
 	//
-	// An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-	// While the schedule is paused, the call returns only manual runs.
+	// An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+	// gets its attempt. While the schedule is paused, the call returns only manual runs.
 	//
 	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
 	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -3139,6 +3145,118 @@ func (UnimplementedHedgerowServiceHandler) Detach(context.Context, *DetachReques
 
 func (UnimplementedHedgerowServiceHandler) LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.LookUpSharder is not implemented"))
+}
+
+// RunServiceClient is a client for the hedgerow.v1.RunService service.
+type RunServiceClient interface {
+	// Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+	// `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+	// most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+	AwaitRuns(context.Context, *AwaitRunsRequest) (*AwaitRunsResponse, error)
+	// Renews the leases of many attempts, each as RenewRun does.
+	RenewRuns(context.Context, *RenewRunsRequest) (*RenewRunsResponse, error)
+}
+
+// NewRunServiceClient constructs a client for the hedgerow.v1.RunService service. By default, it
+// uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
+// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
+// connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewRunServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) RunServiceClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	runServiceMethods := File_hedgerow_v1_hedgerow_proto.Services().ByName("RunService").Methods()
+	return &runServiceClient{
+		awaitRuns: connect.NewClient[AwaitRunsRequest, AwaitRunsResponse](
+			httpClient,
+			baseURL+RunServiceAwaitRunsProcedure,
+			connect.WithSchema(runServiceMethods.ByName("AwaitRuns")),
+			connect.WithClientOptions(opts...),
+		),
+		renewRuns: connect.NewClient[RenewRunsRequest, RenewRunsResponse](
+			httpClient,
+			baseURL+RunServiceRenewRunsProcedure,
+			connect.WithSchema(runServiceMethods.ByName("RenewRuns")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// runServiceClient implements RunServiceClient.
+type runServiceClient struct {
+	awaitRuns *connect.Client[AwaitRunsRequest, AwaitRunsResponse]
+	renewRuns *connect.Client[RenewRunsRequest, RenewRunsResponse]
+}
+
+// AwaitRuns calls hedgerow.v1.RunService.AwaitRuns.
+func (c *runServiceClient) AwaitRuns(ctx context.Context, req *AwaitRunsRequest) (*AwaitRunsResponse, error) {
+	response, err := c.awaitRuns.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RenewRuns calls hedgerow.v1.RunService.RenewRuns.
+func (c *runServiceClient) RenewRuns(ctx context.Context, req *RenewRunsRequest) (*RenewRunsResponse, error) {
+	response, err := c.renewRuns.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RunServiceHandler is an implementation of the hedgerow.v1.RunService service.
+type RunServiceHandler interface {
+	// Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+	// `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+	// most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+	AwaitRuns(context.Context, *AwaitRunsRequest) (*AwaitRunsResponse, error)
+	// Renews the leases of many attempts, each as RenewRun does.
+	RenewRuns(context.Context, *RenewRunsRequest) (*RenewRunsResponse, error)
+}
+
+// NewRunServiceHandler builds an HTTP handler from the service implementation. It returns the path
+// on which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewRunServiceHandler(svc RunServiceHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	runServiceMethods := File_hedgerow_v1_hedgerow_proto.Services().ByName("RunService").Methods()
+	runServiceAwaitRunsHandler := connect.NewUnaryHandlerSimple(
+		RunServiceAwaitRunsProcedure,
+		svc.AwaitRuns,
+		connect.WithSchema(runServiceMethods.ByName("AwaitRuns")),
+		connect.WithHandlerOptions(opts...),
+	)
+	runServiceRenewRunsHandler := connect.NewUnaryHandlerSimple(
+		RunServiceRenewRunsProcedure,
+		svc.RenewRuns,
+		connect.WithSchema(runServiceMethods.ByName("RenewRuns")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/hedgerow.v1.RunService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case RunServiceAwaitRunsProcedure:
+			runServiceAwaitRunsHandler.ServeHTTP(w, r)
+		case RunServiceRenewRunsProcedure:
+			runServiceRenewRunsHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedRunServiceHandler returns CodeUnimplemented from all methods.
+type UnimplementedRunServiceHandler struct{}
+
+func (UnimplementedRunServiceHandler) AwaitRuns(context.Context, *AwaitRunsRequest) (*AwaitRunsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.RunService.AwaitRuns is not implemented"))
+}
+
+func (UnimplementedRunServiceHandler) RenewRuns(context.Context, *RenewRunsRequest) (*RenewRunsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.RunService.RenewRuns is not implemented"))
 }
 
 // ActorServiceClient is a client for the hedgerow.v1.ActorService service.

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { ScheduleLoop } from "../../client/cluster/schedule-loop.ts";
+import { ScheduleLoop } from "../../client/schedules/schedule-loop.ts";
 import { timeText } from "../../rpc/timestamp.ts";
 import { defineSchedule } from "../../schedules/schedule-definition.ts";
 import { OpenServers } from "../client.ts";

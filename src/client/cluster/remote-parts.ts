@@ -17,6 +17,7 @@ import {
 } from "../client-options.ts";
 import { withCertificateCheck } from "../certificate-checks.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import { ClientSchedules } from "../schedules/client-schedules.ts";
 import { ClientSpills } from "../spill/client-spills.ts";
 import { OpenWriters } from "../spill/open-writers.ts";
 import { ClientStreams } from "../streams/client-streams.ts";
@@ -31,7 +32,6 @@ import { type TransferCalls, transferCallsOf } from "../transport/transfer-calls
 import { ClientKeys } from "./client-keys.ts";
 import { ClientMessages } from "./client-messages.ts";
 import { ClientScheduleAdmin } from "./client-schedule-admin.ts";
-import { ClientSchedules } from "./client-schedules.ts";
 import { ClientTopics } from "./client-topics.ts";
 import { ClientWatches } from "./client-watches.ts";
 
@@ -153,6 +153,7 @@ export function createRemoteParts(
   const schedules = new ClientSchedules({
     clock,
     random,
+    calls,
     client,
     holding,
     logger,

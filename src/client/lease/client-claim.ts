@@ -25,6 +25,8 @@ export interface GrantResponse {
 export interface Grant extends GrantResponse {
   /** Time at which the request was sent, by the client's clock. Absent if the lease does not count from then. */
   readonly sentAt?: number;
+  /** See `LeaseRenewerOptions`. */
+  readonly retryShare?: number | undefined;
   renew(call: CallOptions): Promise<Duration | undefined>;
   release(call: CallOptions): Promise<unknown>;
   /** For a claim of a stream: resolves with the reason when the claim is lost before its lease is over. */
@@ -70,6 +72,7 @@ export class ClientClaim extends HeldClaim {
       renew: (timeoutMs) => this.#renew(timeoutMs),
       forMs: grant.lease === undefined ? 0 : durationMs(grant.lease),
       sentAt: grant.sentAt,
+      retryShare: grant.retryShare,
       signal: this.#renewalsEnd.signal,
     });
     void grant.lost?.then((error) => this.#loseBy(error));

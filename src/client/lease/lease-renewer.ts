@@ -21,6 +21,8 @@ export interface LeaseRenewerOptions {
   readonly forMs: number;
   /** Time at which the request for the claim was sent. Default: unknown, so only a renewal confirms the claim. */
   readonly sentAt?: number | undefined;
+  /** Share of the lease between renewals while none succeeds. Default 1/32. */
+  readonly retryShare?: number | undefined;
   /** Aborts when the claim is released or lost, and ends the renewals. */
   readonly signal: AbortSignal;
 }
@@ -124,9 +126,9 @@ export class LeaseRenewer {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
   }
 
-  /** Leaves time for more than twenty further renewals within the lease. */
+  /** The default leaves time for more than twenty further renewals within the lease. */
   get #retryMs(): number {
-    return Math.max(MIN_INTERVAL_MS, this.#forMs / 32);
+    return Math.max(MIN_INTERVAL_MS, this.#forMs * (this.options.retryShare ?? 1 / 32));
   }
 
   /** Bounds the renewals in flight to eight, and the time for which a release waits for them. */

@@ -59,9 +59,11 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   acquireSemaphore: "idempotent",
   releaseSemaphore: "idempotent",
   cancelWait: "idempotent",
-  // At worst, an attempt without a client counts as crashed when its lease expires.
+  // A retry with the same acquisition id gets the same attempt. At an older node, that attempt counts as crashed.
   acquireRun: "idempotent",
+  awaitRuns: "read",
   renewRun: "idempotent",
+  renewRuns: "idempotent",
   finishRun: "idempotent",
   pauseSchedule: "idempotent",
   resumeSchedule: "idempotent",
@@ -115,7 +117,9 @@ const NEVER_HEDGED: ReadonlySet<string> = new Set<Method>([
   "acquireLock",
   "acquireSemaphore",
   "acquireRun",
+  "awaitRuns",
   "renewRun",
+  "renewRuns",
   "keepHold",
   "attach",
   "finishDeliveries",

@@ -92,7 +92,9 @@ export const SCOPED_METHODS: {
   resumeSchedule: { name: writes },
   deleteSchedule: { name: writes },
   acquireRun: { name: writes },
+  awaitRuns: { schedules: each((scope, { name }) => scope.nameRefusal("write", name)) },
   renewRun: { name: writes },
+  renewRuns: { runs: each((scope, { name }) => scope.nameRefusal("write", name)) },
   finishRun: { name: writes },
   // `visibleResponse` reduces these.
   status: {},

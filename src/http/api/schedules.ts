@@ -1,11 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { ClientWaits } from "../../claim-admin/client-waits.ts";
-import { usageError } from "../../errors.ts";
+import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import {
   type AcquireRunRequest,
   type FinishRunRequest,
   HedgerowService,
+  type RenewRunRequest,
+  type RunRenewalSchema,
+  RunService,
   type RunStatusSchema,
   type ScheduleStatusSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -21,6 +24,10 @@ const { method } = HedgerowService;
 
 /** Share of a call's timeout for which AcquireRun waits at most. The rest is left to begin the run. */
 const MAX_WAIT_SHARE = 0.8;
+/** Share of that timeout after which it begins no attempt, since the response could come too late. */
+const MAX_BEGIN_SHARE = 0.85;
+/** Maximum schedules in AwaitRuns, and attempts in RenewRuns. */
+const MAX_ITEMS = 1_000;
 
 /** Handlers that list schedules and runs, and for clients that run jobs. `callerOf` gives a client's address. */
 export function scheduleRoutes(
@@ -33,6 +40,10 @@ export function scheduleRoutes(
     const outcome = run.outcome ?? undefined;
     schedules.monitor.log(name, ["info", message, { ...fields, outcome }]);
   };
+  const renew = async ({ name, token }: RenewRunRequest, limits: CallOptions) => {
+    const { heldForMs, isTimedOut } = await schedules.clients.renew(name, token, limits);
+    return { lease: durationFromMs(heldForMs), timedOut: isTimedOut };
+  };
   return [
     serve(method.schedules, async (_, call) => ({
       schedules: (await schedules.admin.list(limitsOf(call))).map(scheduleToWire),
@@ -41,12 +52,14 @@ export function scheduleRoutes(
       runs: (await schedules.admin.runs(name, limitsOf(call))).map(runToWire),
     })),
     serve(method.acquireRun, async (request, call) => {
-      const { name, wait, declared, waitId = "" } = request;
+      const { name, wait, declared, waitId = "", acquisitionId } = request;
       const wanted = {
         definition: definitionOf(request),
         worker: request.worker || callerOf(call) || "client",
         isDeclared: declared,
         waitMs: Math.min(wait ? durationMs(wait) : Infinity, MAX_WAIT_SHARE * call.timeoutMs),
+        beginWithinMs: MAX_BEGIN_SHARE * call.timeoutMs,
+        acquisitionId,
       };
       const { leased, isDeclared, overruledBy } = await waits.run(waitId, limitsOf(call), (call) =>
         schedules.clients.acquire(wanted, call),
@@ -58,9 +71,22 @@ export function scheduleRoutes(
       const { lock, token, heldForMs } = leased;
       return { ...known, run: runToWire(run), lock, token, lease: durationFromMs(heldForMs) };
     }),
-    serve(method.renewRun, async ({ name, token }, call) => {
-      const { heldForMs, isTimedOut } = await schedules.clients.renew(name, token, limitsOf(call));
-      return { lease: durationFromMs(heldForMs), timedOut: isTimedOut };
+    serve(RunService.method.awaitRuns, async (request, call) => {
+      checkCount("schedules", request.schedules);
+      const wanted = request.schedules.map((each) => ({
+        definition: definitionOf(each),
+        worker: each.worker || callerOf(call) || "client",
+      }));
+      const waitMs = MAX_WAIT_SHARE * call.timeoutMs;
+      return { due: await schedules.clients.awaitDue(wanted, waitMs, limitsOf(call)) };
+    }),
+    serve(method.renewRun, (request, call) => renew(request, limitsOf(call))),
+    serve(RunService.method.renewRuns, async ({ runs }, call) => {
+      checkCount("runs", runs);
+      const limits = limitsOf(call);
+      return {
+        renewals: await Promise.all(runs.map((run) => renew(run, limits).catch(failedRenewal))),
+      };
     }),
     serve(method.finishRun, async (request, call) => {
       const { name, token } = request;
@@ -75,6 +101,15 @@ export function scheduleRoutes(
 
 function limitsOf({ timeoutMs, signal }: ServedCall): CallOptions {
   return { timeoutMs, signal };
+}
+
+function checkCount(field: string, { length }: readonly unknown[]): void {
+  if (length < 1 || length > MAX_ITEMS)
+    throw usageError(`${field} has ${length} entries: give 1 to ${MAX_ITEMS} in each call`);
+}
+
+function failedRenewal(error: unknown): MessageInitShape<typeof RunRenewalSchema> {
+  return { lost: HedgerowError.is(error, "claim_lost"), error: messageOf(error) };
 }
 
 function definitionOf(request: AcquireRunRequest): ScheduleDefinition {

@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BodyMeter } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -33,7 +33,9 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.keepHold,
     methods.cancelWait,
     methods.acquireRun,
+    RunService.method.awaitRuns,
     methods.renewRun,
+    RunService.method.renewRuns,
     methods.finishRun,
     methods.attach,
     methods.renewAttachment,

@@ -4,7 +4,11 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import { ActorService, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  ActorService,
+  HedgerowService,
+  RunService,
+} from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HttpAppOptions } from "../../../src/http/app.ts";
 import { GrpcListener } from "../../../src/http/grpc/listener.ts";
 import { createGrpcService } from "../../../src/http/grpc/service.ts";
@@ -27,7 +31,9 @@ const TRANSPORTS = {
   gRPC: ({ grpc }) => createGrpcTransport({ baseUrl: `http://${grpc.address}` }),
 } satisfies Record<string, (listeners: ClientListeners) => Transport>;
 
-export type ApiClient = Client<typeof HedgerowService> & Client<typeof ActorService>;
+export type ApiClient = Client<typeof HedgerowService> &
+  Client<typeof ActorService> &
+  Client<typeof RunService>;
 type Protocol = keyof typeof TRANSPORTS;
 export const PROTOCOLS = Object.keys(TRANSPORTS) as Protocol[];
 
@@ -53,6 +59,7 @@ export class ClientListeners implements AsyncDisposable {
     return {
       ...createClient(HedgerowService, transport),
       ...createClient(ActorService, transport),
+      ...createClient(RunService, transport),
     };
   }
 

@@ -1,10 +1,12 @@
 """Requests the attempts of a schedule, renews each while its job runs, and reports its outcome."""
 
 import asyncio
+import copy
 import math
 import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass
 from functools import partial
 
 from protobuf.wkt import Duration
@@ -19,14 +21,14 @@ from ._runtime.callbacks import Callback, is_interruption, log_failure
 from ._runtime.clock import backoff, now
 from ._runtime.signal import Signal, any_signal, interrupted_by
 from ._runtime.timers import Timer, wait_all
+from ._shared_runs.limits import REQUEST_TIMEOUT
+from ._shared_runs.shared_runs import SharedRuns
 from ._tasks import pause
 from ._transport.calls import Calls
 from ._transport.retry_rules import is_outside_scope, is_transient
 from ._transport.service import Service
 from ._types import Run
 
-_REQUEST_TIMEOUT = 25
-"""Timeout of a request for an attempt. Proxies end idle requests after 30 seconds or more."""
 _JOB_STOP_TIMEOUT = 5
 """Seconds after which an attempt ends although its job ignores the signal. A closing client gives all work as much."""
 _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 2
@@ -42,21 +44,41 @@ def _older_node_error(error: HedgerowError) -> HedgerowError | None:
     return HedgerowError("not_supported", "@every and L need nodes of release 0.6.0: update the nodes")
 
 
+@dataclass(frozen=True)
+class _Attempt:
+    """An attempt that a node has confirmed."""
+
+    what: str
+    lock: str
+    status: pb.RunStatus
+    claim: Claim
+
+
 class Schedule:
     """One schedule of this process. Start `run`, then await `declaration`."""
 
     def __init__(
-        self, calls: Calls, request: pb.AcquireRunRequest, job: Callable[[Run[asyncio.Event]], object], grace: float
+        self,
+        calls: Calls,
+        shared: SharedRuns,
+        request: pb.AcquireRunRequest,
+        job: Callable[[Run[asyncio.Event]], object],
+        grace: float,
     ) -> None:
         self.awaits_node = True
         """Whether the schedule runs, and no node has accepted or refused it yet."""
         self._calls = calls
-        self._request = request
+        self._shared = shared
+        self._definition = request
+        self._request = copy.copy(request)
+        self._request.acquisition_id = str(uuid.uuid4())
+        self._has_response = False
+        self._must_ask = True
+        """Whether the last call has failed, or its attempt was not confirmed. The next call may get that attempt."""
         self._job = job
         self._grace = grace
         self._what = f"schedule {request.name!r}"
         self._overruled_by = ""
-        self._started_attempt: tuple[pb.AcquireRunResponse, pb.RunStatus, float] | None = None
         self._settled: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         """Done when the caller of `declaration` no longer waits."""
         self._warned_code = ""
@@ -73,7 +95,6 @@ class Schedule:
 
     async def run(self, stopping: Signal) -> None:
         """Retries after every error, except a refusal that `declaration` raises."""
-        self._request.wait = Duration()
         try:
             await self._keep_requesting(stopping)
         except Exception as error:
@@ -89,7 +110,7 @@ class Schedule:
         failures, responded_at = 0, now()
         while True:
             try:
-                await self._request_attempt(stopping)
+                attempt = await self._await_attempt(stopping)
             except HedgerowError as error:
                 older_node = _older_node_error(error)
                 may_pass = is_transient(error) or is_outside_scope(error) or older_node is not None
@@ -99,12 +120,8 @@ class Schedule:
                 failures += 1
                 await pause(delay, stopping)
                 continue
-            self.awaits_node, self._request.wait = False, None
-            if not stopping.is_set():
-                self._settle()
-            if started := self._started_attempt:
-                self._started_attempt = None
-                await self._attempt(*started, stopping)
+            if attempt is not None:
+                await self._attempt(attempt, stopping)
             failures, responded_at = 0, now()
 
     def _delay_after(self, error: HedgerowError, failures: int, responded_at: float) -> float:
@@ -113,7 +130,7 @@ class Schedule:
         if not is_transient(error) or math.isinf(delay):
             self.awaits_node, delay = False, backoff(failures, _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE)
             self._warn(error)
-        elif delay > 0 and (self.awaits_node or now() > responded_at + _REQUEST_TIMEOUT):
+        elif delay > 0 and (self.awaits_node or now() > responded_at + REQUEST_TIMEOUT):
             self._warn(error)
         if delay > 0:  # each address has failed
             self._settle()
@@ -129,12 +146,22 @@ class Schedule:
             self._warn_at, self._warned_code = now() + WARNING_INTERVAL, error.code
             logger.warning("%s cannot run, and tries again: %s", self._what, error)
 
-    async def _request_attempt(self, stopping: Signal) -> None:
+    async def _await_attempt(self, stopping: Signal) -> _Attempt | None:
+        """The first request only declares the schedule, so a refusal comes at once."""
+        # Only a request that waits gets the reason why a schedule is not declared.
+        if self._has_response and not (self._request.declared and self._shared.shares_waits):
+            return await self._request_attempt(None, stopping)
+        if not self._must_ask:
+            await self._shared.waits.until_due(self._definition, stopping)
+        async with self._shared.start(stopping):
+            return await self._request_attempt(Duration(), stopping)
+
+    async def _request_attempt(self, wait: Duration | None, stopping: Signal) -> _Attempt | None:
         """Reads the response even after a stop. It may contain an attempt, which counts as crashed unless reported."""
         stopping.raise_if_set()
-        sent_at = now()
+        sent_at, self._must_ask, self._request.wait = now(), True, wait
         self._request.wait_id = wait_id = str(uuid.uuid4())
-        timeout = self._calls.attempt_timeout(_REQUEST_TIMEOUT if self._request.wait is None else self._calls.timeout)
+        timeout = self._calls.attempt_timeout(REQUEST_TIMEOUT if wait is None else self._calls.timeout)
         request = asyncio.create_task(self._calls.attempt(Service.acquire_run, self._request, timeout))
         try:
             with suppress(HedgerowError):  # the stop
@@ -147,34 +174,54 @@ class Schedule:
             logger.warning("%s follows a process that started later: %s", self._what, response.overruled_by)
         self._overruled_by = response.overruled_by
         self._request.declared = response.declared
-        if response.run is not None:
-            self._started_attempt = (response, response.run, sent_at)
+        self.awaits_node, self._has_response = False, True
+        if not stopping.is_set():
+            self._settle()
+        attempt = None if response.run is None else await self._confirm(response, response.run, sent_at)
+        self._must_ask = response.run is not None and attempt is None
+        return attempt
 
-    async def _attempt(
-        self, granted: pb.AcquireRunResponse, status: pb.RunStatus, sent_at: float, stopping: Signal
-    ) -> None:
-        name, token = self._request.name, granted.token
+    async def _confirm(self, granted: pb.AcquireRunResponse, status: pb.RunStatus, sent_at: float) -> _Attempt | None:
+        """Starts the renewals of an attempt. Returns None if it is lost before a node has confirmed it."""
+        renewal = pb.RenewRunRequest(name=self._request.name, token=granted.token)
 
         async def renew(timeout: float) -> Duration | None:
-            request = pb.RenewRunRequest(name=name, token=token)
-            return (await self._calls.call(Service.renew_run, request, "read", timeout)).lease
+            return (await self._calls.call(Service.renew_run, renewal, "read", timeout)).lease
 
         what = f"attempt {status.attempt} of {self._what}"
-        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at, self._calls.blocks)
+        grant = Grant(granted.token, granted.lease, renew, lambda _: asyncio.sleep(0))
+        claim = Claim(what, self._shared.renewals.add(renewal, grant), sent_at, self._calls.blocks)
         try:
             await claim.confirm()
+        except BaseException as error:
+            await self._release(claim)
+            if not isinstance(error, HedgerowError):
+                raise
+            logger.error("the outcome of %s is not recorded: %s", what, error)
+            return None
+        return _Attempt(what, granted.lock, status, claim)
+
+    async def _attempt(self, attempt: _Attempt, stopping: Signal) -> None:
+        name, claim, status = self._request.name, attempt.claim, attempt.status
+        self._request.acquisition_id = str(uuid.uuid4())
+        try:
             with any_signal(claim.lost) as stop:
-                run = Run[asyncio.Event](granted.lock, token, stop, time_of(status.time), status.attempt)
+                run = Run[asyncio.Event](attempt.lock, claim.id, stop, time_of(status.time), status.attempt)
                 try:
                     outcome, problem = await self._run_job(run, stop, stopping)
                 finally:  # work that the job has left behind must stop before the next attempt can start
                     stop.abort(HedgerowError("canceled", "the job has ended"))
-            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
-            await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
+            request = pb.FinishRunRequest(name=name, token=claim.id, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
+            async with self._shared.finish():
+                await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
         except HedgerowError as error:
-            logger.error("the outcome of %s is not recorded: %s", what, error)
+            logger.error("the outcome of %s is not recorded: %s", attempt.what, error)
         finally:
-            await claim.release()
+            await self._release(claim)
+
+    async def _release(self, claim: Claim) -> None:
+        self._shared.renewals.remove()
+        await claim.release()
 
     async def _run_job(self, run: Run[asyncio.Event], stop: Signal, stopping: Signal) -> tuple[str, str]:
         """Returns the outcome and its reason. Raises `claim_lost`, and `stopped` if the job outlasts a stop."""

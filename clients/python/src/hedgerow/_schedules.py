@@ -12,6 +12,7 @@ from ._log import logger
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.signal import Signal
 from ._schedule import Schedule
+from ._shared_runs.shared_runs import SharedRuns
 from ._tasks import Background, BackgroundGroup
 from ._transport.calls import Calls
 from ._types import Run
@@ -28,8 +29,9 @@ class Schedules:
         """Seconds for which a job may delay the client's close."""
         self._calls = calls
         self._group = BackgroundGroup()
-        self._names: dict[Signal, str] = {}
-        """The name of each running schedule, by the signal that stops it."""
+        self._shared = SharedRuns(calls)
+        self._stops: dict[str, set[Signal]] = {}
+        """The signals that stop the running schedules, by name."""
         self._last: Schedule | None = None
         """The schedule that `start` has returned last."""
 
@@ -41,7 +43,7 @@ class Schedules:
         grace = seconds_of("grace", grace, 0)
         self.longest_grace = max(self.longest_grace, grace)
         job = with_blocking_warning(f"the job of schedule {request.name!r}", job)
-        schedule = Schedule(self._calls, request, job, grace)
+        schedule = Schedule(self._calls, self._shared, request, job, grace)
         background = self._group.start(lambda stopping: self._run(request.name, schedule, stopping))
         # A program with many schedules waits only once in an outage.
         is_outage = self._last is not None and self._last.awaits_node
@@ -58,15 +60,20 @@ class Schedules:
         await self._group.close(None)
 
     async def _run(self, name: str, schedule: Schedule, stopping: Signal) -> None:
-        if any(other == name and not signal.is_set() for signal, other in self._names.items()):
+        stops = self._stops.setdefault(name, set())
+        if any(not signal.is_set() for signal in stops):
             logger.warning(
                 "schedule %r is declared twice in this client, and either job may run: give each job its own name", name
             )
-        self._names[stopping] = name
+        stops.add(stopping)
+        self._shared.schedule_count += 1
         try:
             await schedule.run(stopping)
         finally:
-            del self._names[stopping]
+            self._shared.schedule_count -= 1
+            stops.remove(stopping)
+            if not stops:
+                del self._stops[name]
 
 
 def build_run_request(

@@ -42,6 +42,7 @@ test.each(Object.entries(VERSIONS))("%s lists the services", async (_, service) 
   expect(answer.value.service.map(({ name }) => name)).toEqual([
     "hedgerow.v1.HedgerowService",
     "hedgerow.v1.ActorService",
+    "hedgerow.v1.RunService",
     "grpc.health.v1.Health",
     "grpc.reflection.v1.ServerReflection",
     "grpc.reflection.v1alpha.ServerReflection",

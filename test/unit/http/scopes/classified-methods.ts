@@ -113,10 +113,21 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   deleteSchedule: named("write"),
   acquireRun: named(
     "write",
-    "cron timeZone attempts retries timeout catchUp worker wait declared waitId",
+    "cron timeZone attempts retries timeout catchUp worker wait declared waitId acquisitionId",
     { cron: "@yearly", wait: "0s" },
   ),
   renewRun: named("write", "token", { token: "1" }),
+  // The entries of these two are requests of methods that are classified themselves.
+  awaitRuns: {
+    names: { "schedules.name": "write" },
+    others: "",
+    request: (name) => ({ schedules: [{ name, cron: "never" }] }), // the wrong expression ends the wait
+  },
+  renewRuns: {
+    names: { "runs.name": "write" },
+    others: "",
+    request: (name) => ({ runs: [{ name, token: "1" }] }),
+  },
   finishRun: named("write", "token outcome error", { token: "1", outcome: "ok" }),
   status: withoutNames("askMembers askLogTime askReadiness askProcesses"),
   schedules: withoutNames(""),

@@ -210,11 +210,13 @@ test("each method is classified as open or closed to scopes, and so is each fiel
   const classified = [...Object.keys(OPEN_METHODS), ...CLOSED_METHODS];
   expect(classified.toSorted()).toEqual(Object.keys(methods).toSorted());
   for (const [method, { names, others }] of OPEN) {
-    const fields = [...Object.keys(names), ...others.split(" ").filter(Boolean)];
-    expect([method, fields.toSorted()]).toEqual([
-      method,
-      fieldPathsOf(methods[method].input).toSorted(),
-    ]);
+    const paths = fieldPathsOf(methods[method].input);
+    // A name inside another method's request stands for that request.
+    const named = Object.keys(names).map(
+      (name) => paths.find((path) => name.startsWith(`${path}.`)) ?? name,
+    );
+    const fields = [...named, ...others.split(" ").filter(Boolean)];
+    expect([method, fields.toSorted()]).toEqual([method, paths.toSorted()]);
   }
 });
 

@@ -39,6 +39,8 @@ class Grant:
     lease: Duration | None
     renew: Callable[[float], Awaitable[Duration | None]]
     release: Callable[[float], Awaitable[object]]
+    is_shared: bool = False
+    """Whether the renewals share requests with many others. They are then retried no faster than they are due."""
 
 
 class Claim:
@@ -124,7 +126,8 @@ class Claim:
             self.lose(self._expiry_reason)
             return
         if time >= max(self._renew_at, self._retry_at):
-            self._retry_at = time + max(self._lease * _RETRY_SHARE, _MIN_RENEWAL_INTERVAL)
+            share = _RENEWAL_SHARE if self._grant.is_shared else _RETRY_SHARE
+            self._retry_at = time + max(self._lease * share, _MIN_RENEWAL_INTERVAL)
             renewal = asyncio.create_task(self._renew())
             self._renewals.add(renewal)
             renewal.add_done_callback(self._renewals.discard)

@@ -57,7 +57,7 @@ _CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.Acquire
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
 _ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest, pb.EraseActorRequest)
 """A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
-_NEVER_HEDGED = frozenset((*_CLAIM_REQUESTS, *_ORDER_DEPENDENT))
+_NEVER_HEDGED = frozenset((*_CLAIM_REQUESTS, *_ORDER_DEPENDENT, pb.AwaitRunsRequest, pb.RenewRunsRequest))
 MAX_DURATION = 24 * 86_400
 """Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
 CLOSE_POLL = 0.01

@@ -9,7 +9,12 @@ from connectrpc.method import MethodInfo
 from connectrpc.request import Headers
 from protobuf import Message
 
-from .._gen.hedgerow.v1.hedgerow_connect import ActorServiceClient, HedgerowServiceClient, HedgerowServiceClientSync
+from .._gen.hedgerow.v1.hedgerow_connect import (
+    ActorServiceClient,
+    HedgerowServiceClient,
+    HedgerowServiceClientSync,
+    RunServiceClient,
+)
 from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error
 
 Request = TypeVar("Request")
@@ -23,7 +28,7 @@ _UNARY_HEADERS = {"content-type": _PROTO, "connect-protocol-version": "1", "acce
 _STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 
 
-class Service(HedgerowServiceClient, ActorServiceClient):
+class Service(HedgerowServiceClient, ActorServiceClient, RunServiceClient):
     """The methods of one address, for the event loop."""
 
     def __init__(self, address: str, transport_options: Mapping[str, Any]) -> None:

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -570,7 +570,7 @@ class HedgerowService(Protocol):
         Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 
         - `not_found`: there is no such schedule.
-        - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+        - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
         - `unavailable`: a member did not report whether it declares the schedule. Try again.
         - `not_supported`: the log's format has no deletions. The message names the fix.
         """
@@ -586,8 +586,8 @@ class HedgerowService(Protocol):
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
-        An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-        While the schedule is paused, the call returns only manual runs.
+        An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+        gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
         - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -3031,7 +3031,7 @@ class HedgerowServiceClient(ConnectClient):
         Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 
         - `not_found`: there is no such schedule.
-        - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+        - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
         - `unavailable`: a member did not report whether it declares the schedule. Try again.
         - `not_supported`: the log's format has no deletions. The message names the fix.
         """
@@ -3064,8 +3064,8 @@ class HedgerowServiceClient(ConnectClient):
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
-        An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-        While the schedule is paused, the call returns only manual runs.
+        An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+        gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
         - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -4154,7 +4154,7 @@ class HedgerowServiceSync(Protocol):
         Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 
         - `not_found`: there is no such schedule.
-        - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+        - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
         - `unavailable`: a member did not report whether it declares the schedule. Try again.
         - `not_supported`: the log's format has no deletions. The message names the fix.
         """
@@ -4170,8 +4170,8 @@ class HedgerowServiceSync(Protocol):
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
-        An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-        While the schedule is paused, the call returns only manual runs.
+        An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+        gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
         - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -6613,7 +6613,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 
         - `not_found`: there is no such schedule.
-        - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+        - `taken`: a node declares the schedule, a client waits for its runs, or the job is running. End that process.
         - `unavailable`: a member did not report whether it declares the schedule. Try again.
         - `not_supported`: the log's format has no deletions. The message names the fix.
         """
@@ -6646,8 +6646,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
         3. Stop the job when the `lease` of the last response expires, or a response has `timed_out`.
         4. Call FinishRun with the job's outcome, and return to step 1.
 
-        An attempt whose lease ends counts as crashed. So does an attempt whose response to AcquireRun is lost.
-        While the schedule is paused, the call returns only manual runs.
+        An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
+        gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
         - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
@@ -7189,6 +7189,267 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=LookUpSharderRequest,
                 output=LookUpSharderResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+class RunService(Protocol):
+    """
+    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
+    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
+    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    """
+    async def await_runs(self, request: AwaitRunsRequest, ctx: RequestContext[AwaitRunsRequest, AwaitRunsResponse], /) -> AwaitRunsResponse:
+        """
+        Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+        `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+        most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def renew_runs(self, request: RenewRunsRequest, ctx: RequestContext[RenewRunsRequest, RenewRunsResponse], /) -> RenewRunsResponse:
+        """
+        Renews the leases of many attempts, each as RenewRun does.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    @classmethod
+    def desc(cls) -> DescService:
+        """Returns the descriptor for this service."""
+        return next(s for s in hedgerow_pb.desc().services if s.type_name == 'hedgerow.v1.RunService')
+
+class RunServiceASGIApplication(ConnectASGIApplication[RunService]):
+    def __init__(
+        self,
+        service: RunService | AsyncGenerator[RunService],
+        *,
+        interceptors: Iterable[Interceptor] = (),
+        read_max_bytes: int | None = DEFAULT_READ_MAX_BYTES,
+        compressions: Iterable[Compression] | None = None,
+        codecs: Iterable[Codec] | None = None,
+    ) -> None:
+        super().__init__(
+            service=service,
+            endpoints=lambda svc: {
+                "/hedgerow.v1.RunService/AwaitRuns": Endpoint.unary(
+                    method=MethodInfo(
+                        name="AwaitRuns",
+                        service_name="hedgerow.v1.RunService",
+                        input=AwaitRunsRequest,
+                        output=AwaitRunsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.await_runs,
+                ),
+                "/hedgerow.v1.RunService/RenewRuns": Endpoint.unary(
+                    method=MethodInfo(
+                        name="RenewRuns",
+                        service_name="hedgerow.v1.RunService",
+                        input=RenewRunsRequest,
+                        output=RenewRunsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.renew_runs,
+                ),
+            },
+            interceptors=interceptors,
+            read_max_bytes=read_max_bytes,
+            compressions=compressions,
+            codecs=codecs,
+        )
+
+    @property
+    def path(self) -> str:
+        """Returns the URL path to mount the application to when serving multiple applications."""
+        return "/hedgerow.v1.RunService"
+
+
+class RunServiceClient(ConnectClient):
+    """
+    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
+    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
+    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    """
+    async def await_runs(
+        self,
+        request: AwaitRunsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AwaitRunsResponse:
+        """
+        Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+        `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+        most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitRuns",
+                service_name="hedgerow.v1.RunService",
+                input=AwaitRunsRequest,
+                output=AwaitRunsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def renew_runs(
+        self,
+        request: RenewRunsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RenewRunsResponse:
+        """
+        Renews the leases of many attempts, each as RenewRun does.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RenewRuns",
+                service_name="hedgerow.v1.RunService",
+                input=RenewRunsRequest,
+                output=RenewRunsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+
+class RunServiceSync(Protocol):
+    """
+    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
+    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
+    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    """
+    def await_runs(self, request: AwaitRunsRequest, ctx: RequestContext[AwaitRunsRequest, AwaitRunsResponse], /) -> AwaitRunsResponse:
+        """
+        Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+        `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+        most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def renew_runs(self, request: RenewRunsRequest, ctx: RequestContext[RenewRunsRequest, RenewRunsResponse], /) -> RenewRunsResponse:
+        """
+        Renews the leases of many attempts, each as RenewRun does.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    @classmethod
+    def desc(cls) -> DescService:
+        """Returns the descriptor for this service."""
+        return next(s for s in hedgerow_pb.desc().services if s.type_name == 'hedgerow.v1.RunService')
+
+class RunServiceWSGIApplication(ConnectWSGIApplication):
+    def __init__(
+        self,
+        service: RunServiceSync,
+        interceptors: Iterable[InterceptorSync] = (),
+        read_max_bytes: int | None = DEFAULT_READ_MAX_BYTES,
+        compressions: Iterable[Compression] | None = None,
+        codecs: Iterable[Codec] | None = None,
+    ) -> None:
+        super().__init__(
+            endpoints={
+                "/hedgerow.v1.RunService/AwaitRuns": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="AwaitRuns",
+                        service_name="hedgerow.v1.RunService",
+                        input=AwaitRunsRequest,
+                        output=AwaitRunsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.await_runs,
+                ),
+                "/hedgerow.v1.RunService/RenewRuns": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="RenewRuns",
+                        service_name="hedgerow.v1.RunService",
+                        input=RenewRunsRequest,
+                        output=RenewRunsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.renew_runs,
+                ),
+            },
+            interceptors=interceptors,
+            read_max_bytes=read_max_bytes,
+            compressions=compressions,
+            codecs=codecs,
+        )
+
+    @property
+    def path(self) -> str:
+        """Returns the URL path to mount the application to when serving multiple applications."""
+        return "/hedgerow.v1.RunService"
+
+
+class RunServiceClientSync(ConnectClientSync):
+    """
+    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
+    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
+    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    """
+    def await_runs(
+        self,
+        request: AwaitRunsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AwaitRunsResponse:
+        """
+        Waits until at least one of many schedules has an attempt that is due, and begins none. Then call AcquireRun with a
+        `wait` of 0 for each due schedule, a few at a time. Another process may get the attempt first. The call waits for at
+        most four fifths of its timeout, and you may abort it. Meanwhile your process counts as declaring the schedules.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitRuns",
+                service_name="hedgerow.v1.RunService",
+                input=AwaitRunsRequest,
+                output=AwaitRunsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def renew_runs(
+        self,
+        request: RenewRunsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RenewRunsResponse:
+        """
+        Renews the leases of many attempts, each as RenewRun does.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RenewRuns",
+                service_name="hedgerow.v1.RunService",
+                input=RenewRunsRequest,
+                output=RenewRunsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -3,22 +3,28 @@ import { errorFields, HedgerowError, usageError } from "../../errors.ts";
 import { timeText } from "../../rpc/timestamp.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { ScheduledJob, ScheduleOptions } from "../../api/schedules.ts";
 import { callJob } from "../../portable/call-job.ts";
 import { parseCron } from "../../api/checks/cron-expression.ts";
 import type { HedgerowClient } from "../api.ts";
 import type { Platform } from "../connect-options.ts";
+import { runFromWire } from "../cluster/from-wire.ts";
+import type { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
-import { runFromWire } from "./from-wire.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
 import { ScheduleLoop } from "./schedule-loop.ts";
+import { SharedRuns } from "./shared-runs.ts";
 
 const DECLARED_TWICE =
   "a schedule is declared twice in this client, and either job may run: give each job its own name";
+const CANNOT_RUN = "a schedule cannot run: trying again";
 
 export interface ClientSchedulesOptions {
   readonly clock: Clock;
   readonly random: Random;
+  readonly calls: Calls;
   readonly client: HedgerowClient;
   readonly holding: HedgerowClient;
   readonly worker: string;
@@ -28,7 +34,6 @@ export interface ClientSchedulesOptions {
 }
 
 interface RunningLoop {
-  readonly name: string;
   readonly graceMs: number;
   readonly running: Promise<void>;
 }
@@ -37,13 +42,30 @@ interface RunningLoop {
 export class ClientSchedules {
   /** The loops by the controller that ends each. */
   readonly #loops = new Map<AbortController, RunningLoop>();
-  #declaring = Promise.resolve();
+  /** Number of schedules by name. The last job of an ended schedule does not count. */
+  readonly #names = new Map<string, number>();
+  /** The zones that are known to be valid, since each check creates a formatter. */
+  readonly #zones = new Set<string>();
+  readonly #shared: SharedRuns;
+  /** Number of first calls that have not ended. */
+  #declaring = 0;
+  /** Resolves at the end of these calls; null if no caller needs to wait. */
+  #declared: PromiseWithResolvers<void> | null = null;
 
-  constructor(private readonly options: ClientSchedulesOptions) {}
+  constructor(private readonly options: ClientSchedulesOptions) {
+    this.#shared = new SharedRuns({
+      ...options,
+      scheduleCount: () => this.#loops.size,
+      onRetry: (error) => options.warner.warn("schedule", CANNOT_RUN, errorFields(withFix(error))),
+    });
+  }
 
   /** The longest `graceMs` of the schedules; 0 without any. */
   get graceMs(): number {
-    return Math.max(0, ...Array.from(this.#loops.values(), ({ graceMs }) => graceMs));
+    return [...this.#loops.values()].reduce(
+      (longest, { graceMs }) => Math.max(longest, graceMs),
+      0,
+    );
   }
 
   /** The returned function ends the schedule. Throws `invalid_argument` or `too_large`. */
@@ -53,12 +75,14 @@ export class ClientSchedules {
     const { text, warnings } = parseCron(cron);
     for (const warning of warnings) logger.warn(warning, { schedule: name });
     const timeZone = options.timeZone ?? this.#defaultZone(name);
-    if (!isZone(timeZone)) {
+    if (!this.#isZone(timeZone)) {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
-    if (this.#isDeclared(name)) logger.warn(DECLARED_TWICE, { schedule: name });
+    if (this.#names.has(name)) logger.warn(DECLARED_TWICE, { schedule: name });
     const end = new AbortController();
+    this.#countName(name, 1);
+    onAbort(end.signal, () => this.#countName(name, -1));
     const local = { definition: rules, job, stopping: end.signal };
     const onRetry = (error: unknown) => {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
@@ -66,7 +90,7 @@ export class ClientSchedules {
         logger.error("the schedule was refused, and does not run", fields);
         end.abort(error);
       } else {
-        warner.warn("schedule", "a schedule cannot run: trying again", fields);
+        warner.warn("schedule", CANNOT_RUN, fields);
       }
     };
     const loop = new ScheduleLoop({
@@ -75,6 +99,7 @@ export class ClientSchedules {
       cron: text,
       timeZone,
       signal: end.signal,
+      shared: this.#shared,
       onRetry,
       runJob({ run, held }) {
         const time = runFromWire(run).time.getTime();
@@ -89,18 +114,15 @@ export class ClientSchedules {
         logger.warn(message, { schedule: name, declared });
       },
     });
-    const declaring = loop
-      .declare()
-      .catch((error: unknown) => end.signal.aborted || onRetry(error));
-    this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
+    const declaring = this.#declare(loop, (error) => end.signal.aborted || onRetry(error));
     const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, { name, graceMs: rules.graceMs, running });
+    this.#loops.set(end, { graceMs: rules.graceMs, running });
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
-  /** Resolves when the first call of each schedule has ended. So a program finds the schedules that it has declared. */
+  /** Resolves when the first call of each schedule has ended, or one has met an outage. So a program finds the schedules that it has declared. */
   declared(): Promise<void> {
-    return this.#declaring;
+    return this.#declared?.promise ?? Promise.resolve();
   }
 
   /** Ends all schedules. Resolves when their jobs have ended, and the outcomes are reported. */
@@ -109,15 +131,37 @@ export class ClientSchedules {
     await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
 
-  /** Whether this client runs a schedule with this name. The last job of an ended schedule does not count. */
-  #isDeclared(name: string): boolean {
-    return [...this.#loops].some(([end, loop]) => loop.name === name && !end.signal.aborted);
+  async #declare(loop: ScheduleLoop, onFailure: (error: unknown) => void): Promise<void> {
+    this.#declaring++;
+    this.#declared ??= Promise.withResolvers();
+    let isOutage = false;
+    try {
+      await loop.declare();
+    } catch (error) {
+      onFailure(error);
+      isOutage = HedgerowError.is(error) && mayRepeat(error, "read");
+    }
+    // The calls take turns, so thousands would need hours to time out.
+    if (--this.#declaring > 0 && !isOutage) return;
+    this.#declared?.resolve();
+    this.#declared = null;
+  }
+
+  #countName(name: string, change: number): void {
+    const count = (this.#names.get(name) ?? 0) + change;
+    if (count === 0) this.#names.delete(name);
+    else this.#names.set(name, count);
+  }
+
+  #isZone(timeZone: string): boolean {
+    if (!this.#zones.has(timeZone) && isZone(timeZone)) this.#zones.add(timeZone);
+    return this.#zones.has(timeZone);
   }
 
   #defaultZone(schedule: string): string {
     const { processZone, logger } = this.options;
     const fallback = runtimeZone();
-    const zone = processZone(fallback, isZone);
+    const zone = processZone(fallback, (name) => this.#isZone(name));
     if (zone === null) logger.warn(unnamedZoneWarning(fallback), { schedule });
     return zone ?? fallback;
   }

@@ -10,13 +10,13 @@ import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import { CancelableWait } from "../claims/cancelable-wait.ts";
 import { ClientClaim } from "../lease/client-claim.ts";
+import { POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
+import type { RunRenewer } from "./shared-renewals.ts";
+import type { SharedRuns } from "./shared-runs.ts";
+import type { WantedSchedule } from "./shared-waits.ts";
 
-/** Timeout of one wait for an attempt in milliseconds. Proxies end quiet requests after 30 s or more. */
-const POLL_TIMEOUT_MS = 25_000;
 /** Timeout of the calls that do not wait, in milliseconds: the default of all calls. */
 const CALL_TIMEOUT_MS = 10_000;
-/** Pause after a failed poll, in milliseconds. The call itself has retried with back-off. */
-const RETRY_MS = 1_000;
 
 const NOT_CALLED: RunResult = {
   outcome: "interrupted",
@@ -43,6 +43,8 @@ export interface ScheduleLoopOptions {
   readonly worker: string;
   /** Ends the loop after the current attempt. */
   readonly signal: AbortSignal;
+  /** The requests that all schedules of a client share. Default: the process has only this schedule. */
+  readonly shared?: SharedRuns;
   /** Runs the job. Returns null if the attempt was lost first. Never rejects. */
   runJob(attempt: ClientAttempt): Promise<RunResult | null>;
   /** Called with a line about an attempt that did not end as `ok`, or whose outcome is not recorded. */
@@ -56,23 +58,36 @@ export interface ScheduleLoopOptions {
 /** An attempt that a node has given to this process. */
 interface StartedAttempt {
   readonly run: RunStatus;
-  readonly granted: AcquireRunResponse;
-  /** Time at which the request was sent. */
-  readonly sentAt: number;
+  readonly token: string;
+  readonly held: ClientAttempt["held"];
+  /** The cause to report if the attempt is lost. */
+  readonly lossCause: () => string;
 }
 
 /** Polls the nodes for the attempts of a schedule, renews each while its job runs, and reports its outcome. */
 export class ScheduleLoop {
   #overruledBy = "";
   #declared = false;
+  /** Whether the last response lacked `declared`. Only a call that waits then gets the reason. */
+  #isRefused = false;
+  /** Whether the last call has failed, or its attempt was not confirmed. The next call may get that attempt. */
+  #mustAsk = true;
+  #acquisitionId: string;
   #started: StartedAttempt | null = null;
+  readonly #schedule: WantedSchedule;
 
-  constructor(private readonly options: ScheduleLoopOptions) {}
+  constructor(private readonly options: ScheduleLoopOptions) {
+    const { random, rules, cron, timeZone, worker } = options;
+    const { name, attempts, retries, catchUp } = rules;
+    const timeout = rules.timeoutMs === null ? undefined : durationFromMs(rules.timeoutMs);
+    this.#schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp, worker };
+    this.#acquisitionId = random.id();
+  }
 
   /** Declares the schedule without a wait. Call `run` next, since an attempt may have started. Throws the call's error. */
   async declare(): Promise<void> {
     try {
-      await this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+      await this.#ask();
     } catch (error) {
       const olderNode = this.#olderNodeError(error);
       if (olderNode === null) throw error;
@@ -89,7 +104,7 @@ export class ScheduleLoop {
       if (started !== null) await this.#attempt(started);
       if (signal.aborted) return;
       try {
-        await this.#poll({}, POLL_TIMEOUT_MS);
+        await this.#awaitAttempt();
       } catch (error) {
         if (signal.aborted) return;
         onRetry(this.#olderNodeError(error) ?? HedgerowError.from(error));
@@ -106,34 +121,50 @@ export class ScheduleLoop {
     return new HedgerowError("not_supported", message, { cause });
   }
 
+  async #awaitAttempt(): Promise<void> {
+    const { shared, signal } = this.options;
+    if (!shared?.sharesWaits || this.#isRefused) return await this.#poll({}, POLL_TIMEOUT_MS);
+    if (!this.#mustAsk) await shared.waits.untilDue(this.#schedule, signal);
+    await this.#ask();
+  }
+
+  /** Asks for an attempt without a wait. */
+  #ask(): Promise<void> {
+    const { shared, signal } = this.options;
+    const poll = () => this.#poll({ wait: {} }, CALL_TIMEOUT_MS);
+    return shared === undefined ? poll() : shared.start(signal, poll);
+  }
+
   async #poll(waiting: { wait?: object }, timeoutMs: number): Promise<void> {
-    const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } =
-      this.options;
-    const { name, attempts, retries, catchUp } = rules;
-    const timeout = rules.timeoutMs === null ? undefined : durationFromMs(rules.timeoutMs);
-    const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
+    const { clock, random, client, holding, signal, onOverruled } = this.options;
     const waitId = random.id();
-    const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };
-    // The response may bring an attempt, which would count as crashed unless it is reported.
-    using wait = new CancelableWait(clock, holding, waitId, signal);
+    const ids = { waitId, acquisitionId: this.#acquisitionId };
+    const request = { ...this.#schedule, ...waiting, ...ids, declared: this.#declared };
+    this.#mustAsk = true;
     const sentAt = clock.now();
-    const response = await client.acquireRun(request, { signal: wait.signal, timeoutMs });
+    let response: AcquireRunResponse;
+    {
+      // The response may bring an attempt, which would count as crashed unless it is reported.
+      using wait = new CancelableWait(clock, holding, waitId, signal);
+      response = await client.acquireRun(request, { signal: wait.signal, timeoutMs });
+    }
     const { declared, overruledBy, run } = response;
     if (overruledBy !== this.#overruledBy && overruledBy !== "") onOverruled(overruledBy);
     this.#overruledBy = overruledBy;
     this.#declared = declared;
-    if (run !== undefined) this.#started = { run, granted: response, sentAt };
+    this.#isRefused = !declared;
+    if (run !== undefined) this.#started = await this.#confirm(run, response, sentAt);
+    this.#mustAsk = run !== undefined && this.#started === null;
   }
 
-  async #attempt({ run, granted, sentAt }: StartedAttempt): Promise<void> {
-    const { client, rules, signal, runJob, onProblem } = this.options;
-    let lossCause = "no node has confirmed it in time";
-    const held = await this.#hold(granted, sentAt, (ms) => (lossCause = blockedText(ms)));
-    const end = held && (signal.aborted ? NOT_CALLED : await runJob({ run, held }));
-    if (end === null) return onProblem(run, `lost: ${lossCause}`);
+  async #attempt({ run, token, held, lossCause }: StartedAttempt): Promise<void> {
+    const { random, client, shared, rules, signal, runJob, onProblem } = this.options;
+    this.#acquisitionId = random.id();
+    const end = signal.aborted ? NOT_CALLED : await runJob({ run, held });
+    if (end === null) return onProblem(run, `lost: ${lossCause()}`);
     if (end.isJobRunning) {
       // FinishRun would release the lock, and the next attempt would begin beside the job.
-      held?.leaveToExpire("its job has not ended");
+      held.leaveToExpire("its job has not ended");
       return onProblem(run, "left to expire: end the job when its signal aborts");
     }
     if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`, end.stack);
@@ -141,36 +172,41 @@ export class ScheduleLoop {
       outcome: end.outcome,
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
     };
-    const request = { name: rules.name, token: granted.token, ...outcome };
-    await client
-      .finishRun(request, { timeoutMs: CALL_TIMEOUT_MS })
-      .catch((error: unknown) =>
-        onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
-      );
-    await held?.release();
+    const request = { name: rules.name, token, ...outcome };
+    const finish = () => client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
+    await (shared?.finish(finish) ?? finish()).catch((error: unknown) =>
+      onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
+    );
+    await held.release();
   }
 
   /** Returns null if the attempt is lost before a node has confirmed it. */
-  async #hold(
+  async #confirm(
+    run: RunStatus,
     { lock, token, lease }: AcquireRunResponse,
     sentAt: number,
-    onBlocked: (blockedMs: number) => void,
-  ) {
-    const { clock, holding, rules } = this.options;
-    const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
+  ): Promise<StartedAttempt | null> {
+    const { clock, holding, shared, rules, onProblem } = this.options;
+    const { name } = rules;
+    const what = `the attempt of schedule ${JSON.stringify(name)}`;
+    let lossCause = "no node has confirmed it in time";
+    const onBlocked = (blockedMs: number) => (lossCause = blockedText(blockedMs));
+    const alone: RunRenewer = {
+      renew: async (call) => (await holding.renewRun({ name, token }, call)).lease,
+    };
+    const renewer = shared?.renewals.add({ name, token }, alone) ?? alone;
     try {
       const claim = await ClientClaim.confirm(
         { clock, what, onUnreleased: () => {}, onBlocked },
-        {
-          id: token,
-          lease,
-          sentAt,
-          renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
-          release: async () => {}, // FinishRun releases the lock
-        },
+        // FinishRun releases the lock.
+        { ...renewer, id: token, lease, sentAt, release: async () => {} },
       );
-      return Object.assign(claim, { name: lock, token });
+      void claim.ended.then(() => shared?.renewals.remove());
+      const held = Object.assign(claim, { name: lock, token });
+      return { run, token, held, lossCause: () => lossCause };
     } catch {
+      shared?.renewals.remove();
+      onProblem(run, `lost: ${lossCause}`);
       return null;
     }
   }

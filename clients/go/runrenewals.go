@@ -1,0 +1,126 @@
+package hedgerow
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	// Timeout of RenewRuns: half of an attempt's lease.
+	runRenewalsTimeout = 4 * time.Second
+	// Duration of a request from which the renewals count as slow. Each attempt is renewed once a second.
+	slowRunRenewalTime = time.Second
+)
+
+// runRenewals renews many attempts in few requests.
+type runRenewals struct {
+	client *Client
+
+	mu           sync.Mutex
+	attempts     int
+	queued       []*queuedRenewal
+	refusedUntil time.Time
+	wasSlow      bool
+}
+
+type queuedRenewal struct {
+	run  *pb.RenewRunRequest
+	done chan struct{}
+	// Both are nil if the attempt must be renewed by a request of its own.
+	result *pb.RunRenewal
+	err    error
+}
+
+// add counts an attempt until remove. If many attempts run, the returned grant shares its renewals.
+func (r *runRenewals) add(run *pb.RenewRunRequest, alone grant) grant {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.attempts++; r.attempts <= maxRunsAlone {
+		return alone
+	}
+	shared := alone
+	shared.isShared = true
+	shared.renew = func(ctx context.Context) (time.Duration, error) {
+		result, err := r.renew(run)
+		switch {
+		case err != nil:
+			return 0, err
+		case result == nil:
+			return alone.renew(ctx)
+		case result.Lease != nil:
+			return result.Lease.AsDuration(), nil
+		case result.Lost:
+			return 0, newError(ErrClaimLost, nil, "%s", result.Error)
+		}
+		return 0, newError(ErrUnavailable, nil, "%s", result.Error)
+	}
+	return shared
+}
+
+func (r *runRenewals) remove() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.attempts--; r.attempts <= maxRunsAlone {
+		r.wasSlow = false
+	}
+}
+
+// isSlow reports whether the last shared request was slow. More running attempts would make that worse.
+func (r *runRenewals) isSlow() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.wasSlow
+}
+
+func (r *runRenewals) renew(run *pb.RenewRunRequest) (*pb.RunRenewal, error) {
+	renewal, queuedAt := &queuedRenewal{run: run, done: make(chan struct{})}, time.Now()
+	r.mu.Lock()
+	if queuedAt.Before(r.refusedUntil) {
+		r.mu.Unlock()
+		return nil, nil
+	}
+	if r.queued = append(r.queued, renewal); len(r.queued) == 1 {
+		time.AfterFunc(runCollectTime, func() { r.sendAll(queuedAt) })
+	}
+	r.mu.Unlock()
+	<-renewal.done
+	return renewal.result, renewal.err
+}
+
+func (r *runRenewals) sendAll(queuedAt time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for queued := range slices.Chunk(r.queued, maxSharedRuns) {
+		go r.send(queued, queuedAt)
+	}
+	r.queued = nil
+}
+
+func (r *runRenewals) send(queued []*queuedRenewal, queuedAt time.Time) {
+	request := &pb.RenewRunsRequest{}
+	for _, each := range queued {
+		request.Runs = append(request.Runs, each.run)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), runRenewalsTimeout)
+	defer cancel()
+	response, err := callEndpoints(ctx, r.client, policy{what: "schedules", allowedInClose: true},
+		func(ctx context.Context, e *endpoint) (*pb.RenewRunsResponse, error) {
+			return e.runs.RenewRuns(ctx, request)
+		})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.wasSlow = r.attempts > maxRunsAlone && time.Since(queuedAt) >= slowRunRenewalTime
+	if err != nil && asError(err).refusesSharedRuns() {
+		r.refusedUntil, err = time.Now().Add(runsRefusedTime), nil
+	}
+	for position, each := range queued {
+		if each.err = err; position < len(response.GetRenewals()) {
+			each.result = response.Renewals[position]
+		}
+		close(each.done)
+	}
+}

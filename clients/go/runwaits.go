@@ -1,0 +1,166 @@
+package hedgerow
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// runWaits waits for many schedules in few requests. At most one request is not full, and new schedules replace that one.
+type runWaits struct {
+	client *Client
+
+	mu      sync.Mutex
+	unsent  map[*runWaiter]bool
+	notFull *runWaitRequest
+	// Calls sendAll at sendAt. nil if no call is planned.
+	timer        *time.Timer
+	sendAt       time.Time
+	refusedUntil time.Time
+	outage       failureFilter
+}
+
+type runWaiter struct {
+	schedule *pb.AcquireRunRequest
+	due      chan struct{}
+	// nil while it waits for a request.
+	request *runWaitRequest
+}
+
+// runWaitRequest is an AwaitRuns in flight.
+type runWaitRequest struct {
+	waiters []*runWaiter
+	cancel  context.CancelFunc
+	isEnded bool
+}
+
+func (w *runWaits) isRefused() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Now().Before(w.refusedUntil)
+}
+
+// untilDue returns true when the schedule should call AcquireRun, and false if ctx ends first. It outlasts failures.
+func (w *runWaits) untilDue(ctx context.Context, schedule *pb.AcquireRunRequest) bool {
+	waiter := &runWaiter{schedule: schedule, due: make(chan struct{})}
+	w.mu.Lock()
+	w.unsent[waiter] = true
+	w.sendWithin(runCollectTime)
+	w.mu.Unlock()
+	if await(ctx, waiter.due) {
+		return true
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.end(waiter.request) // at once, since the schedule cannot be deleted meanwhile
+	delete(w.unsent, waiter)
+	w.sendWithin(runCollectTime)
+	return false
+}
+
+// sendWithin needs the lock.
+func (w *runWaits) sendWithin(delay time.Duration) {
+	at := time.Now().Add(delay)
+	if w.timer != nil {
+		if len(w.unsent) > 0 && !at.Before(w.sendAt) {
+			return
+		}
+		w.timer.Stop()
+	}
+	if w.timer = nil; len(w.unsent) > 0 {
+		w.timer, w.sendAt = time.AfterFunc(delay, w.sendAll), at
+	}
+}
+
+func (w *runWaits) sendAll() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timer = nil
+	if len(w.unsent)%maxSharedRuns > 0 {
+		w.end(w.notFull)
+	}
+	for waiters := range slices.Chunk(slices.Collect(maps.Keys(w.unsent)), maxSharedRuns) {
+		ctx, cancel := context.WithTimeout(context.Background(), maxWait+responseTimeout)
+		request := &runWaitRequest{waiters: waiters, cancel: cancel}
+		for _, waiter := range waiters {
+			waiter.request = request
+		}
+		if len(waiters) < maxSharedRuns {
+			w.notFull = request
+		}
+		go w.send(ctx, request)
+	}
+	w.unsent = map[*runWaiter]bool{}
+}
+
+func (w *runWaits) send(ctx context.Context, request *runWaitRequest) {
+	message := &pb.AwaitRunsRequest{}
+	for _, waiter := range request.waiters {
+		message.Schedules = append(message.Schedules, waiter.schedule)
+	}
+	response, err := callEndpoints(ctx, w.client, policy{what: "schedules", wait: maxWait},
+		func(ctx context.Context, e *endpoint) (*pb.AwaitRunsResponse, error) {
+			return e.runs.AwaitRuns(ctx, message)
+		})
+	if w.apply(request, response, err) {
+		w.client.logger.Warn("a schedule cannot run: trying again", "error", err)
+	}
+}
+
+// apply reports whether err is worth a log line.
+func (w *runWaits) apply(request *runWaitRequest, response *pb.AwaitRunsResponse, err error) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if request.isEnded {
+		return false
+	}
+	w.end(request)
+	switch {
+	case err == nil:
+		for _, position := range response.Due {
+			if uint64(position) < uint64(len(request.waiters)) {
+				w.markDue(request.waiters[position])
+			}
+		}
+		w.outage = nil
+		w.sendWithin(0)
+	case asError(err).refusesSharedRuns():
+		if !asError(err).isOutsideScope() { // such a name fails only its own AcquireRun
+			w.refusedUntil = time.Now().Add(runsRefusedTime)
+		}
+		for _, waiter := range request.waiters {
+			w.markDue(waiter)
+		}
+	default:
+		w.sendWithin(scheduleRetryDelay)
+		return w.outage.admit(asError(err))
+	}
+	return false
+}
+
+// markDue needs the lock.
+func (w *runWaits) markDue(waiter *runWaiter) {
+	if w.unsent[waiter] {
+		delete(w.unsent, waiter)
+		close(waiter.due)
+	}
+}
+
+// end needs the lock. The request's waiters then need another one. request may be nil.
+func (w *runWaits) end(request *runWaitRequest) {
+	if request == nil {
+		return
+	}
+	request.isEnded = true
+	request.cancel()
+	if w.notFull == request {
+		w.notFull = nil
+	}
+	for _, waiter := range request.waiters {
+		waiter.request, w.unsent[waiter] = nil, true
+	}
+}

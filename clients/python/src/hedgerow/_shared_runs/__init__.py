@@ -1,0 +1,1 @@
+"""The requests and limits that all schedules of a client share."""

@@ -1,0 +1,88 @@
+"""Renews many attempts in few requests."""
+
+import asyncio
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+
+from protobuf.wkt import Duration
+
+from .._claims.claim import Grant
+from .._errors import HedgerowError, closed_error
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._runtime.clock import now
+from .._runtime.timers import sleep
+from .._transport.calls import Calls
+from .._transport.refusals import REFUSAL_CODES
+from .._transport.service import Service
+from .limits import COLLECT_TIME, MAX_ALONE, MAX_SHARED, REFUSED_TIME
+
+_RENEWALS_TIMEOUT = 4
+"""Seconds for a shared request: half of an attempt's lease."""
+_SLOW_RENEWAL = 1
+"""Seconds of a request from which the renewals count as slow. Each attempt is renewed once a second."""
+
+
+class _Batch:
+    """The renewals of one RenewRuns."""
+
+    def __init__(self) -> None:
+        self.runs: list[pb.RenewRunRequest] = []
+        self.results: Sequence[pb.RunRenewal] = ()
+        """A run without a result must be renewed by a request of its own, unless `error` is set."""
+        self.error: HedgerowError | None = closed_error()
+        self.ended = asyncio.Event()
+
+
+class SharedRenewals:
+    def __init__(self, calls: Calls) -> None:
+        self.is_slow = False
+        """Whether the last shared request was slow. More running attempts would make that worse."""
+        self._calls = calls
+        self._attempts = 0
+        self._collecting: _Batch | None = None
+        self._refused_until = -math.inf
+
+    def add(self, run: pb.RenewRunRequest, alone: Grant) -> Grant:
+        """Counts an attempt until `remove`. If many attempts run, the returned grant shares its renewals."""
+
+        async def renew(timeout: float) -> Duration | None:
+            result = None if now() < self._refused_until else await self._renew(run)
+            if result is None:
+                return await alone.renew(timeout)
+            if result.lease is None:
+                raise HedgerowError("claim_lost" if result.lost else "unavailable", result.error)
+            return result.lease
+
+        self._attempts += 1
+        return alone if self._attempts <= MAX_ALONE else replace(alone, renew=renew, is_shared=True)
+
+    def remove(self) -> None:
+        self._attempts -= 1
+        self.is_slow &= self._attempts > MAX_ALONE
+
+    async def _renew(self, run: pb.RenewRunRequest) -> pb.RunRenewal | None:
+        batch = self._collecting
+        if batch is None or len(batch.runs) == MAX_SHARED or batch.ended.is_set():
+            self._collecting = batch = _Batch()
+            self._calls.start_task(self._send(batch, now())).add_done_callback(lambda _: batch.ended.set())
+        position = len(batch.runs)
+        batch.runs.append(run)
+        await batch.ended.wait()
+        if batch.error is not None:
+            raise batch.error.copy()
+        return batch.results[position] if position < len(batch.results) else None
+
+    async def _send(self, batch: _Batch, queued_at: float) -> None:
+        await sleep(COLLECT_TIME)
+        if self._collecting is batch:
+            self._collecting = None
+        request = pb.RenewRunsRequest(runs=batch.runs)
+        try:
+            response = await self._calls.call(Service.renew_runs, request, "read", _RENEWALS_TIMEOUT)
+            batch.results, batch.error = response.renewals, None
+        except HedgerowError as error:
+            batch.error = error
+            if error.code in REFUSAL_CODES:
+                batch.error, self._refused_until = None, now() + REFUSED_TIME
+        self.is_slow = self._attempts > MAX_ALONE and now() - queued_at >= _SLOW_RENEWAL

@@ -1,0 +1,84 @@
+"""Limits the starts and ends of a client's attempts. A running job takes part only in the renewals."""
+
+import asyncio
+import math
+from collections import deque
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from .._runtime.clock import now
+from .._runtime.signal import Signal, interrupted_by
+from .._tasks import pause
+from .._transport.calls import Calls
+from .limits import MAX_ALONE
+from .shared_renewals import SharedRenewals
+from .shared_waits import SharedWaits
+
+_MAX_RUN_CALLS = 32
+"""Maximum attempts that are being started at once, and maximum outcomes that are being reported."""
+_SLOW_START_INTERVAL = 0.25
+"""Seconds between two starts while the renewals are slow."""
+
+
+class _CallLimit:
+    """A FIFO semaphore. That of asyncio searches its waiters, so thousands would need quadratic time."""
+
+    def __init__(self) -> None:
+        self._free = _MAX_RUN_CALLS
+        self._waiting: deque[asyncio.Future[None]] = deque()
+
+    async def enter(self) -> None:
+        if self._free > 0:
+            self._free -= 1
+            return
+        self._waiting.append(turn := asyncio.get_running_loop().create_future())
+        try:
+            await turn
+        except asyncio.CancelledError:
+            if not turn.cancelled():
+                self.leave()
+            raise
+
+    def leave(self) -> None:
+        while self._waiting:
+            if not (turn := self._waiting.popleft()).cancelled():
+                turn.set_result(None)
+                return
+        self._free += 1
+
+
+class SharedRuns:
+    def __init__(self, calls: Calls) -> None:
+        self.schedule_count = 0
+        self.waits = SharedWaits(calls)
+        self.renewals = SharedRenewals(calls)
+        self._starts = _CallLimit()
+        self._finishes = _CallLimit()
+        self._next_slow_start_at = -math.inf
+
+    @property
+    def shares_waits(self) -> bool:
+        """Whether a schedule must wait in `waits`, in place of a request of its own."""
+        return self.schedule_count > MAX_ALONE and not self.waits.is_refused
+
+    @asynccontextmanager
+    async def start(self, stopping: Signal) -> AsyncIterator[None]:
+        """Waits for the caller's turn to get and confirm an attempt. Raises the reason of an earlier stop."""
+        async with interrupted_by(stopping):
+            await self._starts.enter()
+        try:
+            if self.renewals.is_slow:
+                self._next_slow_start_at = max(self._next_slow_start_at, now()) + _SLOW_START_INTERVAL
+                await pause(self._next_slow_start_at - now(), stopping)
+            yield
+        finally:
+            self._starts.leave()
+
+    @asynccontextmanager
+    async def finish(self) -> AsyncIterator[None]:
+        """Waits for the caller's turn to report an outcome."""
+        await self._finishes.enter()
+        try:
+            yield
+        finally:
+            self._finishes.leave()

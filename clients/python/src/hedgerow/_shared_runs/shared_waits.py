@@ -1,0 +1,129 @@
+"""Waits for many schedules in few requests."""
+
+import asyncio
+import math
+from dataclasses import dataclass
+
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._log import WARNING_INTERVAL, logger
+from .._runtime.clock import now
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.timers import Timer
+from .._transport.calls import Calls
+from .._transport.refusals import REFUSAL_CODES
+from .._transport.retry_rules import is_outside_scope
+from .._transport.service import Service
+from .limits import COLLECT_TIME, MAX_SHARED, REFUSED_TIME, REQUEST_TIMEOUT
+
+_RETRY_PAUSE = 1
+"""Seconds after a failed request. The call itself has retried with back-off."""
+
+
+@dataclass(eq=False, slots=True)
+class _Waiter:
+    schedule: pb.AcquireRunRequest
+    due: asyncio.Event
+    request: "_Request | None" = None
+    """None while it waits for a request."""
+
+
+@dataclass(eq=False, slots=True)
+class _Request:
+    """An AwaitRuns in flight."""
+
+    waiters: list[_Waiter]
+    task: asyncio.Task[None] | None = None
+    """None once the request has ended."""
+
+
+class SharedWaits:
+    """At most one request is not full, and new schedules replace that one."""
+
+    def __init__(self, calls: Calls) -> None:
+        self._calls = calls
+        self._unsent: dict[_Waiter, None] = {}
+        self._not_full: _Request | None = None
+        self._timer: Timer | None = None
+        self._send_at = math.inf
+        self._refused_until = -math.inf
+        self._warn_at = -math.inf
+
+    @property
+    def is_refused(self) -> bool:
+        return now() < self._refused_until
+
+    async def until_due(self, schedule: pb.AcquireRunRequest, stopping: Signal) -> None:
+        """Returns when the schedule should call AcquireRun. Outlasts failures, and raises only the stop's reason."""
+        waiter = _Waiter(schedule, asyncio.Event())
+        self._unsent[waiter] = None
+        self._send_within(COLLECT_TIME)
+        try:
+            async with interrupted_by(stopping):
+                await waiter.due.wait()
+        except BaseException:
+            self._end(waiter.request)  # at once, since the schedule cannot be deleted meanwhile
+            self._unsent.pop(waiter, None)
+            self._send_within(COLLECT_TIME)
+            raise
+
+    def _send_within(self, delay: float) -> None:
+        send_at = now() + delay
+        if self._unsent and send_at >= self._send_at:
+            return
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer, self._send_at = (Timer(delay, self._send_all), send_at) if self._unsent else (None, math.inf)
+
+    def _send_all(self) -> None:
+        self._timer, self._send_at = None, math.inf
+        if len(self._unsent) % MAX_SHARED:
+            self._end(self._not_full)
+        unsent, self._unsent = list(self._unsent), {}
+        for start in range(0, len(unsent), MAX_SHARED):
+            request = _Request(unsent[start : start + MAX_SHARED])
+            request.task = self._calls.start_task(self._send(request))
+            for waiter in request.waiters:
+                waiter.request = request
+            if len(request.waiters) < MAX_SHARED:
+                self._not_full = request
+
+    async def _send(self, request: _Request) -> None:
+        message = pb.AwaitRunsRequest(schedules=[waiter.schedule for waiter in request.waiters])
+        delay = 0
+        try:
+            due = set((await self._calls.call(Service.await_runs, message, "read", REQUEST_TIMEOUT)).due)
+        except HedgerowError as error:
+            if error.code not in REFUSAL_CODES:
+                due, delay = set(), _RETRY_PAUSE
+                self._warn(error)
+            else:
+                due = set(range(len(request.waiters)))
+                if not is_outside_scope(error):  # such a name fails only its own AcquireRun
+                    self._refused_until = now() + REFUSED_TIME
+        if request.task is None:
+            return
+        request.task = None
+        self._end(request)
+        for position, waiter in enumerate(request.waiters):
+            if position in due:
+                del self._unsent[waiter]
+                waiter.due.set()
+        self._send_within(delay)
+
+    def _end(self, request: _Request | None) -> None:
+        """The request's waiters then need another one."""
+        if request is None:
+            return
+        if request.task is not None:
+            request.task.cancel()
+            request.task = None
+        if self._not_full is request:
+            self._not_full = None
+        for waiter in request.waiters:
+            waiter.request = self._unsent[waiter] = None
+
+    def _warn(self, error: HedgerowError) -> None:
+        if now() >= self._warn_at:
+            self._warn_at = now() + WARNING_INTERVAL
+            logger.warning("the schedules cannot run, and try again: %s", error)

@@ -1,0 +1,85 @@
+import { HedgerowError } from "../../errors.ts";
+import { RunService, type RunRenewal } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { Grant } from "../lease/client-claim.ts";
+import type { Calls } from "../transport/calls.ts";
+import { COLLECT_MS, isRefusal, MAX_ALONE, MAX_SHARED, REFUSED_FOR_MS } from "./limits.ts";
+
+/** Timeout of a shared request in milliseconds: half of an attempt's lease. */
+const RENEWALS_TIMEOUT_MS = 4_000;
+/** Milliseconds of a request from which the renewals count as slow. Each attempt is renewed once a second. */
+const SLOW_RENEWAL_MS = 1_000;
+/** Thousands of renewals must not come faster while a node is slow, so they are retried no faster than they are due. */
+const RETRY_SHARE = 1 / 8;
+
+export type RunRenewer = Pick<Grant, "renew" | "retryShare">;
+
+interface RunName {
+  readonly name: string;
+  readonly token: string;
+}
+
+interface QueuedRenewal {
+  readonly run: RunName;
+  /** Gets null if the run must be renewed by a request of its own. */
+  readonly resolve: (result: RunRenewal | null) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Renews many attempts in few requests. */
+export class SharedRenewals {
+  /** Whether the last shared request was slow. More running attempts would make that worse. */
+  isSlow = false;
+  #attempts = 0;
+  readonly #queued: QueuedRenewal[] = [];
+  #refusedUntil = -Infinity;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly calls: Calls,
+  ) {}
+
+  /** Counts an attempt until `remove`. Returns its renewer, which is `alone` unless many attempts run. */
+  add(run: RunName, alone: RunRenewer): RunRenewer {
+    if (++this.#attempts <= MAX_ALONE) return alone;
+    const renew: RunRenewer["renew"] = async (call) => {
+      const result = this.clock.now() < this.#refusedUntil ? null : await this.#queue(run);
+      if (result === null) return await alone.renew(call);
+      if (result.lease !== undefined) return result.lease;
+      throw new HedgerowError(result.lost ? "claim_lost" : "unavailable", result.error);
+    };
+    return { renew, retryShare: RETRY_SHARE };
+  }
+
+  remove(): void {
+    if (--this.#attempts <= MAX_ALONE) this.isSlow = false;
+  }
+
+  #queue(run: RunName): Promise<RunRenewal | null> {
+    if (this.#queued.length === 0) {
+      const queuedAt = this.clock.now();
+      this.clock.schedule(COLLECT_MS, () => {
+        while (this.#queued.length > 0)
+          void this.#send(this.#queued.splice(0, MAX_SHARED), queuedAt);
+      });
+    }
+    return new Promise((resolve, reject) => void this.#queued.push({ run, resolve, reject }));
+  }
+
+  async #send(queued: readonly QueuedRenewal[], queuedAt: number): Promise<void> {
+    const { clock, calls } = this;
+    const runs = queued.map(({ run }) => run);
+    try {
+      const call = { timeoutMs: RENEWALS_TIMEOUT_MS };
+      const { renewals } = await calls.unary(RunService.method.renewRuns, { runs }, call);
+      for (const [position, { resolve }] of queued.entries()) resolve(renewals[position] ?? null);
+    } catch (error) {
+      if (isRefusal(error)) this.#refusedUntil = clock.now() + REFUSED_FOR_MS;
+      for (const { resolve, reject } of queued) {
+        if (isRefusal(error)) resolve(null);
+        else reject(error);
+      }
+    }
+    this.isSlow = this.#attempts > MAX_ALONE && clock.now() - queuedAt >= SLOW_RENEWAL_MS;
+  }
+}

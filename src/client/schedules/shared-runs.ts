@@ -1,0 +1,57 @@
+import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
+import { MAX_ALONE } from "./limits.ts";
+import { SharedRenewals } from "./shared-renewals.ts";
+import { SharedWaits, type SharedWaitsOptions } from "./shared-waits.ts";
+
+/** Maximum attempts that are being started at once, and maximum outcomes that are being reported. */
+const MAX_RUN_CALLS = 32;
+/** Milliseconds between two starts while the renewals are slow. */
+const SLOW_START_MS = 250;
+
+export interface SharedRunsOptions extends SharedWaitsOptions {
+  readonly scheduleCount: () => number;
+}
+
+/** The requests and limits that all schedules of a client share. A running job takes part only in the renewals. */
+export class SharedRuns {
+  readonly waits: SharedWaits;
+  readonly renewals: SharedRenewals;
+  readonly #starts: CallLimiter;
+  readonly #finishes: CallLimiter;
+  #nextSlowStartAt = -Infinity;
+
+  constructor(private readonly options: SharedRunsOptions) {
+    const { clock, calls } = options;
+    this.waits = new SharedWaits(options);
+    this.renewals = new SharedRenewals(clock, calls);
+    const { signal: never } = new AbortController();
+    const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
+    this.#starts = new CallLimiter(clock, never, bounds);
+    this.#finishes = new CallLimiter(clock, never, bounds);
+  }
+
+  /** Whether a schedule must wait in `waits`, in place of a request of its own. */
+  get sharesWaits(): boolean {
+    return this.options.scheduleCount() > MAX_ALONE && !this.waits.isRefused;
+  }
+
+  /** Calls `acquire`, which gets and confirms an attempt, when it is the caller's turn. Throws if the signal aborts first. */
+  async start(signal: AbortSignal, acquire: () => Promise<void>): Promise<void> {
+    const { clock } = this.options;
+    using operation = new Operation(clock, "schedule", { signal }, Infinity);
+    await this.#starts.run(operation, 0, async () => {
+      if (this.renewals.isSlow) {
+        this.#nextSlowStartAt = Math.max(this.#nextSlowStartAt, clock.now()) + SLOW_START_MS;
+        await sleep(clock, this.#nextSlowStartAt - clock.now(), signal);
+      }
+      await acquire();
+    });
+  }
+
+  /** Calls `report` when it is the caller's turn. */
+  async finish<T>(report: () => Promise<T>): Promise<T> {
+    using operation = new Operation(this.options.clock, "schedule", {}, Infinity);
+    return await this.#finishes.run(operation, 0, report);
+  }
+}

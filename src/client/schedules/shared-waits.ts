@@ -1,0 +1,135 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { HedgerowError } from "../../errors.ts";
+import { type AcquireRunRequestSchema, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { Calls } from "../transport/calls.ts";
+import {
+  COLLECT_MS,
+  isRefusal,
+  MAX_SHARED,
+  POLL_TIMEOUT_MS,
+  REFUSED_FOR_MS,
+  RETRY_MS,
+} from "./limits.ts";
+
+const REPLACED = new HedgerowError("canceled", "another request has the schedules");
+
+/** A schedule as its process declares it. */
+export type WantedSchedule = Omit<
+  MessageInitShape<typeof AcquireRunRequestSchema>,
+  "$typeName" | "$unknown"
+>;
+
+export interface SharedWaitsOptions {
+  readonly clock: Clock;
+  readonly calls: Calls;
+  /** Called before a failed request is repeated. */
+  readonly onRetry: (error: HedgerowError) => void;
+}
+
+interface Waiter {
+  readonly schedule: WantedSchedule;
+  readonly onDue: () => void;
+  /** null while it waits for a request. */
+  request: WaitRequest | null;
+}
+
+/** An AwaitRuns in flight. */
+interface WaitRequest {
+  readonly waiters: readonly Waiter[];
+  readonly end: AbortController;
+}
+
+/** Waits for many schedules in few requests. At most one request is not full, and new schedules replace that one. */
+export class SharedWaits {
+  readonly #unsent = new Set<Waiter>();
+  #notFull: WaitRequest | null = null;
+  #sending: { readonly at: number; readonly timer: Timer } | null = null;
+  #refusedUntil = -Infinity;
+
+  constructor(private readonly options: SharedWaitsOptions) {}
+
+  get isRefused(): boolean {
+    return this.options.clock.now() < this.#refusedUntil;
+  }
+
+  /** Resolves when the schedule should call AcquireRun. Outlasts failures, and throws only the signal's reason. */
+  untilDue(schedule: WantedSchedule, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const unfollow = onAbort(signal, () => {
+        this.#remove(waiter);
+        reject(signal.reason as Error);
+      });
+      const onDue = () => {
+        unfollow();
+        this.#unsent.delete(waiter);
+        resolve();
+      };
+      const waiter: Waiter = { schedule, onDue, request: null };
+      this.#unsent.add(waiter);
+      this.#sendWithin(COLLECT_MS);
+    });
+  }
+
+  /** Ends the waiter's request at once, since its schedule cannot be deleted meanwhile. */
+  #remove(waiter: Waiter): void {
+    if (waiter.request !== null) this.#end(waiter.request);
+    this.#unsent.delete(waiter);
+    this.#sendWithin(COLLECT_MS);
+  }
+
+  #sendWithin(ms: number): void {
+    const { clock } = this.options;
+    const at = clock.now() + ms;
+    if (this.#unsent.size > 0 && at >= (this.#sending?.at ?? Infinity)) return;
+    this.#sending?.timer.cancel();
+    this.#sending =
+      this.#unsent.size === 0 ? null : { at, timer: clock.schedule(ms, () => this.#sendAll()) };
+  }
+
+  #sendAll(): void {
+    this.#sending = null;
+    if (this.#notFull !== null && this.#unsent.size % MAX_SHARED > 0) this.#end(this.#notFull);
+    const unsent = [...this.#unsent];
+    this.#unsent.clear();
+    for (let from = 0; from < unsent.length; from += MAX_SHARED)
+      void this.#send(unsent.slice(from, from + MAX_SHARED));
+  }
+
+  async #send(waiters: readonly Waiter[]): Promise<void> {
+    const { clock, calls, onRetry } = this.options;
+    const request = { waiters, end: new AbortController() };
+    for (const waiter of waiters) waiter.request = request;
+    if (waiters.length < MAX_SHARED) this.#notFull = request;
+    const { signal } = request.end;
+    const schedules = waiters.map(({ schedule }) => schedule);
+    const outcome = await calls
+      .unary(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS })
+      .then(({ due }) => due, HedgerowError.from);
+    if (signal.aborted) return;
+    this.#end(request);
+    if (Array.isArray(outcome)) {
+      for (const position of outcome) waiters[position]?.onDue();
+      this.#sendWithin(0);
+    } else if (isRefusal(outcome)) {
+      // A name outside the token's scope fails only its own AcquireRun.
+      if (outcome.key === undefined) this.#refusedUntil = clock.now() + REFUSED_FOR_MS;
+      for (const { onDue } of waiters) onDue();
+    } else {
+      onRetry(outcome);
+      this.#sendWithin(RETRY_MS);
+    }
+  }
+
+  /** The request's waiters then need another one. */
+  #end(request: WaitRequest): void {
+    request.end.abort(REPLACED);
+    if (this.#notFull === request) this.#notFull = null;
+    for (const waiter of request.waiters) {
+      waiter.request = null;
+      this.#unsent.add(waiter);
+    }
+  }
+}

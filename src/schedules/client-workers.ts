@@ -1,0 +1,88 @@
+import type { CronTimetable } from "./cron-timetable.ts";
+import type { ScheduleDefinition } from "./schedule-definition.ts";
+import { type ScheduleParts, ScheduleWorker } from "./schedule-worker.ts";
+
+/** Maximum workers without a call. A worker that is forgotten costs its next call three reads. */
+const MAX_IDLE = 10_000;
+
+interface Entry {
+  readonly worker: ScheduleWorker;
+  /** Calls that wait for the worker's attempts. */
+  calls: number;
+  /** End of the last call, by the monotonic clock. */
+  askedAt: number;
+}
+
+/** A worker that a call uses until it disposes of this. */
+export interface UsedWorker extends Disposable {
+  readonly worker: ScheduleWorker;
+}
+
+/**
+ * The workers of clients' schedules. All clients with the same definition share one. A worker remembers the next time,
+ * so a client's calls cost the database nothing until then.
+ */
+export class ClientWorkers {
+  /** The definitions of a name differ only during a rollout, so each list is short. */
+  readonly #byName = new Map<string, readonly Entry[]>();
+  /** The entries without a call, oldest first. */
+  readonly #idle = new Set<Entry>();
+
+  constructor(private readonly parts: ScheduleParts) {}
+
+  use(definition: ScheduleDefinition): UsedWorker {
+    const entry =
+      this.#entriesOf(definition.name).find(({ worker }) =>
+        isSame(worker.definition, definition),
+      ) ?? this.#add(definition);
+    entry.calls++;
+    this.#idle.delete(entry);
+    return { worker: entry.worker, [Symbol.dispose]: () => this.#leave(entry) };
+  }
+
+  wake(name: string): void {
+    for (const { worker } of this.#entriesOf(name)) worker.wake();
+  }
+
+  /** Whether a client waits at this node for a run of the schedule. */
+  hasWaiter(name: string): boolean {
+    return this.#entriesOf(name).some(({ calls }) => calls > 0);
+  }
+
+  /** Milliseconds since a client has asked this node for a run by these times: 0 while one waits, undefined if none has. */
+  declarationAgeMs(name: string, timetable: CronTimetable): number | undefined {
+    const now = this.parts.runtime.clock.now();
+    const ages = this.#entriesOf(name)
+      .filter(({ worker }) => worker.definition.timetable.equals(timetable))
+      .map(({ calls, askedAt }) => (calls > 0 ? 0 : now - askedAt));
+    return ages.length === 0 ? undefined : Math.min(...ages);
+  }
+
+  #entriesOf(name: string): readonly Entry[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  #add(definition: ScheduleDefinition): Entry {
+    this.parts.monitor.onDeclared(definition);
+    const entry = { worker: new ScheduleWorker(definition, "", this.parts), calls: 0, askedAt: 0 };
+    this.#byName.set(definition.name, [...this.#entriesOf(definition.name), entry]);
+    return entry;
+  }
+
+  #leave(entry: Entry): void {
+    entry.askedAt = this.parts.runtime.clock.now();
+    if (--entry.calls > 0) return;
+    this.#idle.add(entry);
+    if (this.#idle.size <= MAX_IDLE) return;
+    const [oldest = entry] = this.#idle;
+    this.#idle.delete(oldest);
+    const { name } = oldest.worker.definition;
+    const others = this.#entriesOf(name).filter((each) => each !== oldest);
+    if (others.length === 0) this.#byName.delete(name);
+    else this.#byName.set(name, others);
+  }
+}
+
+function isSame(a: ScheduleDefinition, b: ScheduleDefinition): boolean {
+  return Bun.deepEquals(a, b);
+}

@@ -1,0 +1,89 @@
+import { onAbort } from "../runtime/abort.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { ClientWorkers } from "./client-workers.ts";
+import type { ScheduleDefinition } from "./schedule-definition.ts";
+import type { ScheduleWorker } from "./schedule-worker.ts";
+
+/** Milliseconds for which a call with a due attempt waits for its other workers' polls, and between its checks of them. */
+const GATHER_MS = { longest: 1_000, step: 10 };
+/** A reason that nobody reads. The default one is an exception, whose stack is slow to create. */
+const NO_CALLS = "no call waits";
+
+/** A schedule whose attempts a client wants to run. */
+export interface WantedRun {
+  readonly definition: ScheduleDefinition;
+  /** Name of the client in the history. */
+  readonly worker: string;
+}
+
+/** One worker's wait for a due attempt, on behalf of all calls. */
+interface Watch {
+  readonly onDue: Set<() => void>;
+  readonly end: AbortController;
+}
+
+/** Serves the calls that wait until any of their schedules has a due attempt. They begin none, so they hold no lease. */
+export class DueWaits {
+  readonly #watches = new Map<ScheduleWorker, Watch>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly workers: ClientWorkers,
+  ) {}
+
+  /** Returns the positions of the due schedules. If none is due, throws the signal's reason or the error of a failed poll. */
+  async wait(wanted: readonly WantedRun[], waitMs: number, signal: AbortSignal): Promise<number[]> {
+    signal.throwIfAborted();
+    const until = this.clock.now() + waitMs;
+    using stack = new DisposableStack();
+    const first = Promise.withResolvers<void>();
+    const due: number[] = [];
+    const pending = new Map<number, ScheduleWorker>();
+    for (const [position, { definition, worker: name }] of wanted.entries()) {
+      const { worker } = stack.use(this.workers.use(definition));
+      pending.set(position, worker);
+      const onDue = () => {
+        pending.delete(position);
+        due.push(position);
+        first.resolve();
+      };
+      stack.defer(this.#follow(worker, name, onDue));
+    }
+    const timer = this.clock.schedule(waitMs, first.resolve);
+    stack.defer(() => timer.cancel());
+    stack.defer(onAbort(signal, first.resolve));
+    await first.promise;
+    signal.throwIfAborted();
+    // Each response costs the client a new request for the other schedules, so those that are due together share one.
+    const gatherUntil = Math.min(until, this.clock.now() + GATHER_MS.longest);
+    while (this.clock.now() < gatherUntil && pending.values().some(({ isPolling }) => isPolling))
+      await sleep(this.clock, GATHER_MS.step, signal);
+    const failure = pending.values().find((worker) => worker.failure !== null)?.failure;
+    if (due.length === 0 && failure) throw failure;
+    return due;
+  }
+
+  /** Calls `onDue` once, unless the caller calls the returned function first. */
+  #follow(worker: ScheduleWorker, name: string, onDue: () => void): () => void {
+    const watch = this.#watches.get(worker) ?? this.#startWatch(worker, name);
+    watch.onDue.add(onDue);
+    return () => {
+      watch.onDue.delete(onDue);
+      if (watch.onDue.size > 0 || this.#watches.get(worker) !== watch) return;
+      this.#watches.delete(worker);
+      watch.end.abort(NO_CALLS);
+    };
+  }
+
+  #startWatch(worker: ScheduleWorker, name: string): Watch {
+    const watch: Watch = { onDue: new Set(), end: new AbortController() };
+    this.#watches.set(worker, watch);
+    void worker.next({ name, ifDue: "due" }, watch.end.signal).then(() => {
+      if (this.#watches.get(worker) !== watch) return;
+      this.#watches.delete(worker);
+      for (const onDue of watch.onDue) onDue();
+    });
+    return watch;
+  }
+}

@@ -1,0 +1,97 @@
+import { WaitingList } from "../concurrency/waiting-list.ts";
+import { HedgerowError } from "../errors.ts";
+import { onAbort } from "../runtime/abort.ts";
+import { Operation } from "../runtime/operation.ts";
+import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
+
+/** Maximum starts in progress: while the node keeps up with its running attempts, and while it is slow. */
+export const MAX_STARTS = { usual: 32, slow: 1 };
+/** Milliseconds of a renewal from which the node counts as slow. Clients renew each second. */
+const SLOW_MS = 500;
+/** Milliseconds for which it then counts as slow. */
+const SLOW_FOR_MS = 2_000;
+/** Milliseconds after which a start ends without a call of its client, which may have called another node. */
+const CONFIRM_WITHIN_MS = 2_000;
+
+/** A start in progress. It ends when it is disposed of, unless it is kept. */
+export interface Start extends Disposable {
+  /** Lets the start last until the client has renewed or finished the schedule's attempt. */
+  keepFor(name: string): void;
+}
+
+/**
+ * Limits the attempts that a node starts for clients at once. A lease runs from its grant, so thousands of grants at
+ * once would expire before their clients could confirm them. The others wait without a lease, in FIFO order. A running
+ * job does not count, so a long one delays no other.
+ */
+export class StartWindow {
+  #starts = 0;
+  #slowUntil = -Infinity;
+  readonly #waiting = new WaitingList();
+  /** The timers that end the kept starts, by the schedule's name. */
+  readonly #kept = new Map<string, Timer>();
+
+  constructor(
+    private readonly clock: Clock,
+    stopping: AbortSignal,
+  ) {
+    onAbort(stopping, () => {
+      for (const timer of this.#kept.values()) timer.cancel();
+    });
+  }
+
+  /** Returns null if the call's timeout passes first. Throws the reason of its signal. */
+  async enter(call: CallOptions): Promise<Start | null> {
+    if (this.#waiting.size === 0 && this.#hasCapacity) this.#starts++;
+    else if (!(await this.#wait(call))) return null;
+    let isKept = false;
+    return {
+      keepFor: (name) => {
+        this.#confirm(name); // an earlier attempt may have crashed
+        isKept = true;
+        this.#kept.set(
+          name,
+          this.clock.schedule(CONFIRM_WITHIN_MS, () => this.#confirm(name)),
+        );
+      },
+      [Symbol.dispose]: () => void (isKept || this.#leave()),
+    };
+  }
+
+  /** Awaits the database's part in a client's call about an attempt. That ends the attempt's start, and shows the node's speed. */
+  async measure<T>(name: string, work: Promise<T>): Promise<T> {
+    const began = this.clock.now();
+    try {
+      return await work;
+    } finally {
+      const now = this.clock.now();
+      if (now - began >= SLOW_MS) this.#slowUntil = now + SLOW_FOR_MS;
+      this.#confirm(name);
+    }
+  }
+
+  get #hasCapacity(): boolean {
+    return this.#starts < MAX_STARTS[this.clock.now() < this.#slowUntil ? "slow" : "usual"];
+  }
+
+  async #wait(call: CallOptions): Promise<boolean> {
+    using operation = new Operation(this.clock, "schedule", call, Infinity);
+    try {
+      await this.#waiting.wait(operation, undefined, () => this.#leave());
+      return true;
+    } catch (error) {
+      if (HedgerowError.is(error, "timeout")) return false;
+      throw error;
+    }
+  }
+
+  #confirm(name: string): void {
+    this.#kept.get(name)?.cancel();
+    if (this.#kept.delete(name)) this.#leave();
+  }
+
+  #leave(): void {
+    this.#starts--;
+    while (this.#hasCapacity && this.#waiting.admitFirst()) this.#starts++;
+  }
+}

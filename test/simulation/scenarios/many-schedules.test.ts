@@ -1,0 +1,159 @@
+// What a node does for clients with many schedules.
+import { expect, spyOn, test } from "bun:test";
+import type { ClientRuns, LeasedRun, RunRequest } from "../../../src/schedules/client-runs.ts";
+import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
+import { MINUTE_MS, ScheduleStory } from "./schedule-story.ts";
+
+const ID = "0123456789abcdef";
+
+function requestFor(name: string, more: Partial<RunRequest> = {}): RunRequest {
+  const definition = defineSchedule(name, "* * * * *", { timeZone: "UTC" });
+  return { definition, worker: "python", isDeclared: true, waitMs: MINUTE_MS, ...more };
+}
+
+function requestsFor(count: number): RunRequest[] {
+  return Array.from({ length: count }, (_, n) => requestFor(`job-${n}`));
+}
+
+function clientsOf(story: ScheduleStory): [ClientRuns, ClientRuns] {
+  const [a, b] = story.leaderFirst();
+  return [a.core.schedules.clients, b.core.schedules.clients];
+}
+
+/** Waits as a client of an older release does: with a call for each schedule. Returns the grants so far. */
+function acquireEach(clients: ClientRuns, count: number): Map<string, LeasedRun> {
+  const grants = new Map<string, LeasedRun>();
+  for (const request of requestsFor(count)) {
+    void clients
+      .acquire(request, {})
+      .then(({ leased }) => leased && grants.set(request.definition.name, leased));
+  }
+  return grants;
+}
+
+test("a node grants 32 due attempts at once, and a further one for each that its client confirms", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const grants = acquireEach(a, 80);
+  story.until("a grant", MINUTE_MS, () => grants.size > 0);
+  story.pass(800);
+  expect(grants.size).toBe(32);
+  for (const [name, { token }] of [...grants].slice(0, 10)) void a.renew(name, token, {});
+  story.pass(500);
+  expect(grants.size).toBe(42);
+  // The client may have confirmed the others at another node.
+  story.pass(5_000);
+  expect(grants.size).toBe(80);
+});
+
+test("while its renewals are slow, a node grants one attempt at a time", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const { machine, core } = story.settledLeader();
+  const grants = acquireEach(a, 80);
+  story.until("32 grants", MINUTE_MS, () => grants.size === 32);
+  spyOn(core.locks.leases, "renew").mockImplementation(
+    (_name, _leaseMs, token) =>
+      new Promise(
+        (resolve) => void machine.schedule(600, () => resolve({ token, heldForMs: 7_000 })),
+      ),
+  );
+  for (const [name, { token }] of grants) void a.renew(name, token, {});
+  story.pass(1_500);
+  expect(grants.size).toBe(33);
+});
+
+test("a call that waits for its turn to start gets no attempt just before its timeout", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  story.value(a.acquire(requestFor("job", { waitMs: 0 }), {}));
+  const grants = acquireEach(a, 80);
+  story.until("32 grants", MINUTE_MS, () => grants.size === 32);
+  const hurried = requestFor("job", { waitMs: 0, beginWithinMs: 500 });
+  expect(story.value(a.acquire(hurried, {})).leased).toBeNull();
+  expect(story.history()).toEqual([]);
+});
+
+test("a wait for many schedules names the due ones, begins none, and reads nothing while they are idle", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a, b] = clientsOf(story);
+  const yearly = {
+    definition: defineSchedule("yearly", "@yearly", { timeZone: "UTC" }),
+    worker: "python",
+  };
+  const wanted = [yearly, requestFor("job"), requestFor("other")];
+  expect(story.value(a.awaitDue(wanted, 1_000, {}))).toEqual([]);
+  const reads = spyOn(story.settledLeader().core.log.reader, "get");
+  expect(story.value(a.awaitDue(wanted, 10_000, {}))).toEqual([]);
+  expect(reads).not.toHaveBeenCalled();
+  expect(story.value(a.awaitDue(wanted, MINUTE_MS, {})).toSorted()).toEqual([1, 2]);
+  expect(story.history()).toEqual([]);
+
+  expect(story.value(b.acquire(requestFor("job", { waitMs: 0 }), {})).leased?.run.attempt).toBe(1);
+  expect(story.value(a.awaitDue(wanted, 1_000, {}))).toEqual([2]);
+  // The attempt's client crashes.
+  expect(story.value(a.awaitDue(wanted.slice(0, 2), 15_000, {}))).toEqual([1]);
+  expect(story.value(b.acquire(requestFor("job", { waitMs: 0 }), {})).leased?.run.attempt).toBe(2);
+});
+
+test("a schedule in a wait for many cannot be deleted, and runs by hand", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const { admin } = story.follower().core.schedules;
+  const started = a
+    .awaitDue([requestFor("job")], 20_000, {})
+    .then(() => a.acquire(requestFor("job", { waitMs: 0 }), {}));
+  story.pass(1_000);
+  expect(story.outcome(admin.delete("job")).error?.code).toBe("taken");
+  expect(story.value(admin.runNow("job")).manual).toBe(true);
+  expect(story.value(started).leased?.run.manual).toBe(true);
+});
+
+test.each([0, 1])(
+  "after a lost response, node %d gives the attempt again, but only for its acquisition id",
+  (index) => {
+    const story = new ScheduleStory({ nodes: 2 });
+    const nodes = clientsOf(story);
+    const lost = story.value(nodes[0].acquire(requestFor("job", { acquisitionId: ID }), {})).leased;
+    const retry = (acquisitionId?: string) =>
+      story.value(
+        (nodes[index] as ClientRuns).acquire(requestFor("job", { acquisitionId, waitMs: 0 }), {}),
+      ).leased;
+    story.pass(1_000);
+    expect([retry(), retry(`other-${ID}`)]).toEqual([null, null]);
+    expect(retry(ID)).toMatchObject({ token: lost?.token, run: { attempt: 1 } });
+    story.value(nodes[0].finish("job", lost?.token ?? "", { outcome: "ok" }, {}));
+    expect(retry(ID)).toBeNull();
+    expect(story.history()).toEqual(["22:14 #1 ok"]);
+  },
+);
+
+test("an attempt whose lock has ended is not given again", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const request = requestFor("job", { acquisitionId: ID });
+  const token = story.value(a.acquire(request, {})).leased?.token ?? "";
+  story.value(story.settledLeader().core.locks.leases.release("schedule/job", token, {}));
+  expect(story.value(a.acquire(request, {})).leased?.run.attempt).toBe(2);
+});
+
+test("a message about one schedule touches no other schedule's worker", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  let touches = 0;
+  for (const { definition, ...request } of requestsFor(20)) {
+    const counted = Object.defineProperty({ ...definition }, "name", {
+      get() {
+        touches++;
+        return definition.name;
+      },
+    });
+    void a.acquire({ ...request, definition: counted }, {});
+  }
+  story.declare();
+  story.pass(2_000);
+  touches = 0;
+  story.value(story.follower().core.schedules.admin.pause("job"));
+  story.pass(1_000);
+  expect(touches).toBe(0);
+});

@@ -170,6 +170,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "simulation/**/slow/schedules",
     "fuzz/{client-cron,rows-schedules}",
     "process/schedule*",
+    "interop/many-schedules",
     "repo/docs/schedules",
   ),
   inSource(

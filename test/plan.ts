@@ -178,6 +178,7 @@ const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-be
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor}.test.ts";
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
+const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 /** Files of the timed parts with untimed tests that CI lacks, or runs on only one store. */
@@ -211,6 +212,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   ATTACH_TIMES,
   STATE_TRIAL,
   FAILING_ALARMS,
+  JOBS_DUE_TOGETHER,
   DELETED_ACTORS,
   BULK_TRIALS,
   SPILL_STOPS,
@@ -389,6 +391,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     needs: [...CLIENT_NEEDS, "faketime"],
     isLong: true,
   },
+  schedules: { files: [JOBS_DUE_TOGETHER], lanes: 1, needs: CLIENT_NEEDS },
   bulk: {
     files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS, SPILL_STOPS],
     lanes: 2,

@@ -10,6 +10,7 @@ import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
+import { JOB_DRIVERS } from "./many-jobs/drivers.ts";
 import { NEIGHBOR_DRIVERS } from "./neighbor-trial/drivers.ts";
 import { buildGoCaller } from "./replaced-texts/callers.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
@@ -31,6 +32,7 @@ const drivers = [
   ATTACHED_DRIVERS,
   BULK_DRIVERS,
   COUNTING_FROM_RESPONSE,
+  JOB_DRIVERS,
   NEIGHBOR_DRIVERS,
   UPDATING_DRIVERS,
   WATCHING_DRIVERS,

@@ -1,0 +1,77 @@
+// The requests, descriptors and threads of a client with many schedules, in each language: many-jobs/DRIVER.md.
+import { describe, expect, test } from "bun:test";
+import { testFolder } from "../kit/cli/process-kit.ts";
+import { serve } from "../kit/cli/serve-kit.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
+import { until } from "../kit/wait.ts";
+import { BINARY } from "../process/processes.ts";
+import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import { CountingProxy } from "./many-jobs/counting-proxy.ts";
+import { JOB_DRIVERS, JobDriver } from "./many-jobs/drivers.ts";
+
+const PATIENCE_MS = 120_000;
+/** As in test/client-rules/constants.ts. */
+const MAX = { alone: 16, starting: 32 };
+const ENDLESS_SECONDS = 3_600;
+
+const commandOf = preparedDrivers(JOB_DRIVERS);
+
+async function proxyBefore(binary: string): Promise<CountingProxy> {
+  return new CountingProxy((await serve(await testFolder(), [], [binary])).url);
+}
+
+describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
+  test(
+    "idle schedules share their requests, and need no descriptor or thread each",
+    async () => {
+      await using proxy = await proxyBefore(BINARY);
+      const driver = new JobDriver(commandOf(language), proxy.url, 0, ["idle-", 300, "@yearly"]);
+      const waiting = () => proxy.awaitedTogether.size + (proxy.open.AcquireRun ?? 0);
+      await until("all schedules wait", () => waiting() >= 300, PATIENCE_MS);
+      expect(proxy.peak.AcquireRun).toBeLessThanOrEqual(MAX.alone + MAX.starting);
+      await until("two requests have all", () => (proxy.open.AwaitRuns ?? 0) <= 2, PATIENCE_MS);
+      expect(driver.descriptors).toBeLessThan(150);
+      expect(driver.threads).toBeLessThan(50 + navigator.hardwareConcurrency);
+    },
+    2 * PATIENCE_MS,
+  );
+
+  test(
+    "endless jobs all begin at their first attempt, also after lost responses, and share their renewals",
+    async () => {
+      await using proxy = await proxyBefore(BINARY);
+      proxy.grantsToLose = 3;
+      const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, [
+        "job-",
+        80,
+        "@every 2s",
+      ]);
+      const renewed = () => proxy.renewedAlone.union(proxy.renewedTogether).size;
+      await until("all jobs run", () => driver.begun.size === 80 && renewed() === 80, PATIENCE_MS);
+      expect(driver.troubles).toEqual([]);
+      expect(proxy.grantsToLose).toBe(0);
+      expect(proxy.renewedAlone.size).toBeLessThanOrEqual(MAX.alone);
+    },
+    2 * PATIENCE_MS,
+  );
+
+  test(
+    "at a node of the last release, each schedule waits and renews by itself",
+    async () => {
+      await using proxy = await proxyBefore(await LAST_RELEASE.binary());
+      const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, [
+        "job-",
+        24,
+        "@every 2s",
+      ]);
+      await until(
+        "all jobs run",
+        () => driver.begun.size === 24 && proxy.renewedAlone.size === 24,
+        PATIENCE_MS,
+      );
+      expect(driver.troubles).toEqual([]);
+      expect(driver.process.stderr).toBe("");
+    },
+    2 * PATIENCE_MS,
+  );
+});

@@ -1,5 +1,7 @@
-// Measures how late jobs begin when many schedules are due at the same time.
+// Measures how late jobs begin when many schedules are due at the same time. `--with 0bebc475` adds that release's library,
+// built from git.
 import { join } from "node:path";
+import { LAST_RELEASE, type Release } from "../../test/kit/released.ts";
 import type { PodReport } from "../contenders/schedule-pod.ts";
 import type { Benchmark, Running, Sample } from "../harness/harness.ts";
 import type { Database } from "./owners.ts";
@@ -7,10 +9,11 @@ import {
   contenderPath,
   endProcess,
   removeFolder,
+  repository,
   scratchFolder,
   track,
 } from "../harness/processes.ts";
-import { alwaysAtMost } from "../harness/targets.ts";
+import { alwaysAtMost, timesAsFast } from "../harness/targets.ts";
 
 const NAME = "hedgerow";
 const PODS = 3;
@@ -25,8 +28,9 @@ class SchedulePod implements AsyncDisposable {
   #answer = Promise.withResolvers<unknown>();
   readonly started = this.#answer.promise;
 
-  constructor(store: string) {
-    this.#child = Bun.spawn([process.execPath, PROGRAM, store, `${SCHEDULES}`, `${PERIOD_MS}`], {
+  constructor(root: string, store: string) {
+    const argv = [root, store, `${SCHEDULES}`, `${PERIOD_MS}`];
+    this.#child = Bun.spawn([process.execPath, PROGRAM, ...argv], {
       stdio: ["ignore", "ignore", "inherit"],
       ipc: (message) => this.#answer.resolve(message),
       onExit: () => this.#answer.reject(new Error("a pod has ended")),
@@ -58,10 +62,15 @@ async function measure(pods: readonly SchedulePod[]): Promise<Sample> {
   };
 }
 
-async function startPods(open: () => Promise<Database>): Promise<Running> {
+async function startPods(open: () => Promise<Database>, release?: Release): Promise<Running> {
   await using stack = new AsyncDisposableStack();
+  const root = release ? await scratchFolder() : repository;
+  if (release) {
+    stack.defer(() => removeFolder(root));
+    await release.extract(root);
+  }
   const { url } = stack.use(await open());
-  const pods = Array.from({ length: PODS }, () => stack.use(new SchedulePod(url)));
+  const pods = Array.from({ length: PODS }, () => stack.use(new SchedulePod(root, url)));
   await Promise.all(pods.map(({ started }) => started));
   const opened = stack.move();
   return { measure: () => measure(pods), [Symbol.asyncDispose]: () => opened.disposeAsync() };
@@ -78,8 +87,20 @@ export function scheduleBenchmark(open: () => Promise<Database>): Benchmark {
           { key: "wrong", title: "missed or repeated", digits: 0 },
           { key: "cpuMs", title: "pods' CPU, ms", digits: 0 },
         ],
-        targets: [alwaysAtMost(NAME, 2_000, "ms"), alwaysAtMost(NAME, 0, "wrong")],
-        contenders: [{ name: NAME, role: "ours", start: () => startPods(open) }],
+        targets: [
+          alwaysAtMost(NAME, 2_000, "ms"),
+          alwaysAtMost(NAME, 0, "wrong"),
+          timesAsFast(NAME, 0.95, LAST_RELEASE.name, "ms"),
+        ],
+        contenders: [
+          { name: NAME, role: "ours", start: () => startPods(open) },
+          {
+            name: LAST_RELEASE.name,
+            role: "peer",
+            isOptional: true,
+            start: () => startPods(open, LAST_RELEASE),
+          },
+        ],
       },
     ],
   };

@@ -1,6 +1,6 @@
-// A pod with many schedules that are due together: `bun schedule-pod.ts STORE COUNT PERIOD_MS`. Answers each message, a
-// due time, with its `PodReport`.
-import { Hedgerow } from "../../src/index.ts";
+// A pod with many schedules that are due together: `bun schedule-pod.ts ROOT STORE COUNT PERIOD_MS`. It runs the library
+// in the folder ROOT, and answers each message, a due time, with its `PodReport`.
+import type * as library from "../../src/index.ts";
 
 export interface PodReport {
   /** Numbers of the schedules whose jobs this pod has run at that time. */
@@ -11,7 +11,8 @@ export interface PodReport {
   readonly cpuMs: number;
 }
 
-const [store = "", count = "", period = ""] = process.argv.slice(2);
+const [root = "", store = "", count = "", period = ""] = process.argv.slice(2);
+const { Hedgerow }: typeof library = await import(`${root}/src/index.ts`);
 const periodMs = Number(period);
 
 // Cron expressions count minutes. The real call stays for its cost.

@@ -14,6 +14,8 @@ import { type LeadsAfter, type SweeperOptions, termPauses } from "./term-pauses.
 
 /** Milliseconds between sweeps on a store whose heartbeats usually have an age. */
 const RARE_SWEEP_MS = 300_000;
+/** Milliseconds for which an expired lock with a known age is left to its contenders, and to a late renewal. */
+const LEFT_MS = 300_000;
 /** Minimum milliseconds before a sweep. */
 const MIN_GAP_MS = 1_000;
 /** Maximum share of the time in which the leader lists locks, unless the store has been slow for a moment. */
@@ -41,8 +43,8 @@ interface ExpiredLock extends ListedLock {
 }
 
 /**
- * Frees the locks of crashed holders while this node leads, if their heartbeats have no age. A caller would have to
- * watch such a heartbeat for a lease. The leader does so in its place, as a contender that releases the lock at once.
+ * Frees the locks of crashed holders while this node leads, as a contender that releases the lock at once. A caller would
+ * have to watch a heartbeat without an age for a lease, and `ReleasedLocks` deletes only the rows of released locks.
  */
 export class ExpiredLocks {
   /** The heartbeats without an age, by row name. They outlast a term, which may be shorter than a lock's lease. */
@@ -99,14 +101,20 @@ export class ExpiredLocks {
     return Math.max(MIN_GAP_MS, restMs, Math.min(usualMs, dueAt - clock.now()));
   }
 
-  /** Adds the locks to `watched`. Returns those whose heartbeats have not changed for their leases and the grace. */
+  /** Adds the locks without an age to `watched`. Returns those whose heartbeats have not changed for their leases and the grace. */
   #watch(locks: readonly ListedLock[], watched: Map<string, Contending>): ExpiredLock[] {
     const now = this.options.runtime.clock.now();
     const expired: ExpiredLock[] = [];
     for (const { name, row } of locks) {
       const { ageMs, leaseMs } = row;
-      // Any caller can judge a known age. Only a lock's users know a lease that its row lacks.
-      if (ageMs !== null || leaseMs === null || watched.size >= MAX_WATCHED) continue;
+      if (leaseMs === null) continue; // only the lock's users know it
+      if (ageMs !== null) {
+        const minAgeMs = leaseTiming(leaseMs).takeoverAgeMs + LEFT_MS;
+        const attempt = { expectedToken: row.token, minAgeMs };
+        if (ageMs >= minAgeMs) expired.push({ name, row, leaseMs, attempt });
+        continue;
+      }
+      if (watched.size >= MAX_WATCHED) continue;
       const last = this.#watched.get(name) ?? contendFrom(now);
       const { state, attempt } = decideTakeover(last, row, now, leaseTiming(leaseMs));
       watched.set(name, state);

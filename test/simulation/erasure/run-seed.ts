@@ -57,8 +57,6 @@ export function runErasureSeed(
   story.purgeKeys(actors);
   story.pass(MINUTE_MS + 20_000);
   story.heal();
-  // The leader deletes only the rows of released locks, and the last holder may have crashed.
-  story.retry(async ({ locks }) => (await locks.lock(LOCK).acquire()).release());
   if (seed % 4 >= 2) story.retry(({ log }) => log.statePrefixes.remove(ACTORS));
   story.pass(HIDDEN_MS);
   const replies = actors === "erased" ? story.rowsWith(btoa(VALUE)) : [];

@@ -1,4 +1,4 @@
-// Locks of crashed holders whose heartbeats have no age.
+// Locks of crashed holders.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { LockStore } from "../../../src/store/ports.ts";
@@ -181,4 +181,17 @@ test("a lock whose age the marker of a crashed Go contender hides is freed withi
 
 test("a lock whose row has no lease is left to its contenders", () => {
   expect(tryOnce(crashBesideMarker(null))).toBe("taken");
+});
+
+test("on a store with ages, a crashed holder's lock leaves no row, a held one stays, and tokens still grow", () => {
+  story = new LockStory({ leaseMs: 30_000 });
+  const [leader, holder] = story.leaderFirst();
+  const kept = story.taken(leader, "kept");
+  const { token } = story.taken(holder);
+  story.cluster.crash(holder);
+  story.pass(290_000);
+  expect(rowOf()?.token).toBe(Number(token));
+  story.until("the row is deleted", 22 * 60_000, () => rowOf() === null);
+  expect(kept.held).toBe(true);
+  expect(Number(story.taken(leader).token)).toBeGreaterThan(Number(token));
 });

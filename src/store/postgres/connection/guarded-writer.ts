@@ -23,6 +23,8 @@ const PART_LOCK_WAIT_MS = 20;
 const MAX_FAILING_ROWS = 1_000;
 /** Timeout in milliseconds of a background raise of the generation. */
 const BACKGROUND_MS = 2_000;
+/** Maximum rows of old generations that one raise deletes. It adds at most one. */
+const MAX_DELETED = 100;
 
 /**
  * The condition of every write. `first` is the number of the first of the three values that `GuardedWriter` adds.
@@ -40,7 +42,7 @@ export function writeGuard(tables: Tables, first: number, commitMode = DURABLE):
 export function raiseStatement({ lastTokens }: Tables): string {
   return `WITH old AS (DELETE FROM ${lastTokens} WHERE name = ANY (ARRAY(SELECT name FROM ${lastTokens}
       WHERE ${prefixRange("name", GENERATION_PREFIX)} AND name <> $1 AND token < ${MICROS} - ${MAX_AGE_MICROS}
-      FOR UPDATE SKIP LOCKED)))
+      LIMIT ${MAX_DELETED} FOR UPDATE SKIP LOCKED)))
     INSERT INTO ${lastTokens} AS stored (name, token) SELECT $1, greatest(${MICROS}, $2::bigint + 1)
       WHERE set_config('lock_timeout', '${LOCK_WAIT_MS}', true) IS NOT NULL AND ${DURABLE}
     ON CONFLICT (name) DO UPDATE SET token = CASE WHEN stored.token > $2::bigint THEN stored.token ELSE excluded.token END

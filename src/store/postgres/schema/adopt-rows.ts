@@ -10,6 +10,8 @@ import type { Tables } from "./tables.ts";
 const ORIGIN_ROW = settingRow("origin");
 /** Placeholder for a system identifier that the server does not report. */
 const UNKNOWN = "?";
+/** Maximum rows that one statement of `endClaims` reads. */
+export const ENDED_PER_STATEMENT = 2_000;
 
 /**
  * Ends the claims and sessions that a dump has brought from another database, as a promotion does. Also writes the
@@ -31,6 +33,7 @@ export async function adoptRows(
   const isRestored = stored !== null && stored !== origin && stored !== originOn(UNKNOWN);
   const hasTimeline = server.timelineSource === "server";
   if (stored === origin && (!hasTimeline || row?.timeline === server.timeline)) return;
+  if (isRestored) await endClaims(lane, lock, stored, options);
   // Of several nodes that start at once, only the first changes the row. Unless claims end, the start does not wait for
   // a synchronous replica.
   const text = `WITH origin AS (INSERT INTO ${lock} AS o (name, token, heartbeat, timeline, lease_ms, writer)
@@ -46,5 +49,29 @@ export async function adoptRows(
   const changed = await lane.writeIdempotent("write the origin", options, text, values);
   if (isRestored && changed.length > 0) {
     logger.warn("the tables come from another database: its leases, locks and sessions have ended");
+  }
+}
+
+/**
+ * Ends the claims in batches, which leaves next to none for the statement that changes the origin. Each batch locks the origin's
+ * row, and requires its old value. So it never ends a claim that was made after another node's start.
+ */
+async function endClaims(
+  lane: ConnectionLane,
+  lock: string,
+  oldOrigin: string,
+  options: CallOptions,
+): Promise<void> {
+  const text = `WITH page AS MATERIALIZED (SELECT name FROM ${lock}
+      WHERE name > $3 AND EXISTS (SELECT FROM ${lock} WHERE name = $1 AND writer = $2 FOR UPDATE)
+      ORDER BY name LIMIT ${ENDED_PER_STATEMENT}),
+    ended AS (UPDATE ${lock} SET timeline = '' WHERE name = ANY (ARRAY(SELECT name FROM page))
+      AND name <> $1 AND timeline <> '')
+    SELECT name FROM page WHERE ${DURABLE} ORDER BY name OFFSET ${ENDED_PER_STATEMENT - 1}`;
+  for (let after = ""; ;) {
+    const values = [ORIGIN_ROW, oldOrigin, after];
+    const [last] = await lane.writeIdempotent("end the restored claims", options, text, values);
+    if (last === undefined) return;
+    after = String(last.name);
   }
 }

@@ -55,6 +55,7 @@ export type StoreTracker = Pick<StoreCounts, "track">;
 export function countedStore(store: Store, counts: StoreTracker): Store {
   const { log, semaphores, servers } = store;
   const { acquireFree } = store.lock;
+  const removeDrained = semaphores?.removeDrained;
   return {
     settings: countedCalls(store.settings, CALLS.settings, counts),
     lock: {
@@ -68,6 +69,9 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
     semaphores: semaphores && {
       hasOtherWriters: semaphores.hasOtherWriters,
       ...countedCalls(semaphores, CALLS.semaphores, counts),
+      removeDrained:
+        removeDrained &&
+        ((...given) => counts.track(CALLS.semaphores.namesOf, () => removeDrained(...given))),
     },
     shards: (lockName) => countedCalls(store.shards(lockName), CALLS.shards, counts),
     servers,

@@ -590,6 +590,13 @@ export interface SemaphoreStore {
   /** Names of the semaphores with permits that this cluster's leader manages. */
   namesOf(cluster: string, options?: CallOptions): Promise<string[]>;
   /**
+   * Reads up to `limit` semaphores after a position (null: from the first), and deletes the rows of those that have long had no
+   * permit. Returns the next position; null at the end. Absent if the last release of a semaphore deletes all its rows.
+   */
+  readonly removeDrained?:
+    | ((after: string | null, limit: number, options?: CallOptions) => Promise<string | null>)
+    | undefined;
+  /**
    * Releases and acquires permits in one transaction, which counts them. Returns the outcomes of each change's
    * acquisitions. Throws `invalid_argument` for two changes of one semaphore. Idempotent. Checks the leader's fence
    * like the log's writes.

@@ -9,6 +9,7 @@ import type { SemaphoreContext } from "../context.ts";
 import { GO_PERMIT_EXPIRY_MS, isGoPermit } from "../go-permits.ts";
 import type { PermitClaim } from "../held-permit.ts";
 import { holdKey, LEASE_PREFIX } from "../lease-grants.ts";
+import { sweepDrainedSemaphores } from "./drained-semaphores.ts";
 import { OtherClusters } from "./other-clusters.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
@@ -64,6 +65,7 @@ export class SemaphoreTerm implements AllocatorTerm {
     this.#otherClusters = new OtherClusters(options);
     this.committer = new PermitCommitter(store, () => this.claim());
     void this.#expireForgotten();
+    void sweepDrainedSemaphores(store, options, () => this.claim() !== null);
     void this.#otherClusters.watchWhile(() => this.claim() !== null);
   }
 

@@ -22,7 +22,9 @@ import {
   fenceTable,
   fenceValues,
   keyHash,
+  keysAfter,
   MICROS,
+  pastPrefix,
   prefixRange,
   selectVersion,
   sortKey,
@@ -33,6 +35,7 @@ import type { Tables } from "./schema/tables.ts";
 
 /** Microseconds for which rows of drained semaphores stay. A change that was planned earlier must find them. */
 const DRAINED_MICROS = 3_600_000_000;
+const FIRST_HASH = "00000000-0000-0000-0000-000000000000";
 /** Maximum semaphores whose rows a node remembers, and maximum rows of each. */
 const MAX_REMEMBERED = { semaphores: 1_000, rows: 32 };
 
@@ -226,12 +229,25 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       return semaphoreRows(decodeRows(name, rows));
     },
 
-    /** Each new leader calls this method, which also deletes the rows of drained semaphores. */
+    /** A position is a hash, a space and a key. Skips locked rows, so it never waits for one while it locks others. */
+    async removeDrained(after, limit, options = {}) {
+      const order = `${sortKey("k.key")}, k.hash`;
+      const text = `WITH page AS MATERIALIZED (SELECT k.hash, k.key FROM ${tables.keys} AS k
+          WHERE ${keysAfter("$1::text", "$2::uuid")} AND ${sortKey("k.key")} < '${pastPrefix(semaphoreKey(""))}'
+          ORDER BY ${order} LIMIT (SELECT $3::bigint)),
+        drained AS MATERIALIZED (SELECT found.hash FROM page, LATERAL (SELECT hash FROM ${tables.keys} AS k
+            WHERE k.hash = page.hash AND newest_id = '' AND newest < ${MICROS} - ${DRAINED_MICROS}
+              AND NOT EXISTS (SELECT FROM ${table} AS l WHERE l.hash = k.hash OFFSET 0) FOR UPDATE SKIP LOCKED) AS found
+          WHERE ${writeGuard(tables, 4)}),
+        gone AS (DELETE FROM ${tables.keys} WHERE hash = ANY (ARRAY(SELECT hash FROM drained)))
+        SELECT k.hash || ' ' || k.key AS position FROM page AS k ORDER BY ${order} OFFSET $3::bigint - 1`;
+      const [, hash = FIRST_HASH, key = semaphoreKey("")] = /^(\S+) (.*)$/s.exec(after ?? "") ?? [];
+      const values = [key, hash, limit];
+      const [last] = await writer.write("remove drained semaphores", options, text, values);
+      return last === undefined ? null : String(last.position);
+    },
+
     async namesOf(cluster, options = {}) {
-      const sweep = `DELETE FROM ${tables.keys} AS k
-        WHERE ${writeGuard(tables, 1)} AND ${isSemaphore(sortKey("key"))} AND newest_id = ''
-          AND newest < ${MICROS} - ${DRAINED_MICROS} AND NOT EXISTS (SELECT FROM ${table} AS l WHERE l.hash = k.hash)`;
-      await writer.write("remove drained semaphores", options, sweep);
       const text = `SELECT DISTINCT l.id FROM ${table} AS l
         WHERE ${isSemaphore("l.id")} AND ${isPermit} AND strpos(l.value, $1) > 0`;
       const rows = await reads.read("list semaphores", options, text, [clusterText(cluster)]);

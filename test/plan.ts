@@ -144,6 +144,7 @@ const LONG_LOADS = inFolder(
   "process/measured",
   "expiring-keys",
   "many-watches",
+  "million-actors",
   "sleeping-alarms",
   "steady-load",
   "transfer",

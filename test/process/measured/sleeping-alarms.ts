@@ -58,9 +58,9 @@ async function copyFirstGame(server: PostgresServer, count: number): Promise<voi
   ]);
 }
 
-/** Moves the trimming past all games, where it is a minute after their steps. */
-async function markTrimmed(server: PostgresServer): Promise<void> {
-  const end = `(SELECT max(timestamp) FROM ${FIRST_ROWS} AS first)`;
+/** Moves the trimming past these rows, where it is a minute after their steps. */
+export async function markTrimmed(server: PostgresServer, rows = FIRST_ROWS): Promise<void> {
+  const end = `(SELECT max(timestamp) FROM ${rows} AS first)`;
   await server.sql(
     `UPDATE logtable SET value = regexp_replace(value, '("limit"|"trimmed"):[0-9]+', '\\1:' || ${end}, 'g') WHERE key = $1`,
     [TRIM_PROGRESS_KEY],

@@ -1,3 +1,4 @@
+import { type HeapEntry, MomentHeap } from "../../concurrency/moment-heap.ts";
 import { contendFrom, type Contending, decideTakeover } from "../../lease/lease-state.ts";
 import { holderOf } from "../../lease/lock-holder.ts";
 import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
@@ -5,7 +6,8 @@ import { leaseTiming } from "../../lease/timing.ts";
 import { isUsersRow } from "../../store/reserved-names.ts";
 import type { Fence, LockRow } from "../../store/ports.ts";
 import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
-import { DueScan } from "./due-reader.ts";
+import { DueScan, PAGE } from "./due-reader.ts";
+import { EphemeralKeys, type EphemeralRow } from "./ephemeral-keys.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -19,24 +21,30 @@ const BATCH_LOCKS = 16;
 const COLLECT_MS = 20;
 
 /** A lock with ephemeral keys. */
-interface MonitoredLock {
+interface MonitoredLock extends HeapEntry {
   readonly fence: Fence;
   contender: Contending;
-  readAt: number;
+  checkAt: number;
+  /** Whether a step has taken the lock from the heap to read it. */
+  isBeingRead: boolean;
 }
 
 /**
  * Purges ephemeral keys when their lock's token has ended. One loop monitors the locks, and takes over those that have
- * expired. The other scans the due rows for the keys of ended tokens. So only locks take memory, and keys do not.
+ * expired. The other purges the keys of ended tokens. It scans the due rows for keys that do not fit in memory.
  */
 export class EphemeralExpirer {
   readonly loop: BackgroundLoop;
   readonly #monitor: BackgroundLoop;
   /** The monitored locks, by the `idOf` of their fences. */
   readonly #locks = new Map<string, MonitoredLock>();
+  readonly #heap = new MomentHeap<MonitoredLock>();
+  readonly #keys = new EphemeralKeys();
+  /** The remembered keys of ended tokens, with the moments of the ends, oldest first. */
+  readonly #due = new Map<EphemeralRow, number>();
   /** The next verdicts on locks that are new or reported as released, by `idOf`. true: the token has ended. */
   readonly #verdicts = new Map<string, PromiseWithResolvers<boolean>>();
-  /** Tokens that have ended since the start of the last scan, by `idOf`, with the moments. */
+  /** Ended tokens whose keys the next scan must find, by `idOf`, with the moments. */
   #ended = new Map<string, number>();
   #scan: { readonly rows: DueScan<"ephemeral">; readonly ended: Map<string, number> } | null;
 
@@ -53,7 +61,11 @@ export class EphemeralExpirer {
       what: "delete ephemeral keys",
       step: () => this.#expirePage(),
       dueSince: () =>
-        Math.min(earliest(this.#ended.values()), earliest(this.#scan?.ended.values())),
+        Math.min(
+          earliest(this.#due.values().take(1)),
+          earliest(this.#ended.values()),
+          earliest(this.#scan?.ended.values()),
+        ),
     });
     this.loop.runBy(term.clock.now());
   }
@@ -65,56 +77,67 @@ export class EphemeralExpirer {
 
   /** Resolves to whether the token has ended. Causes no read of a lock that is monitored already. */
   async awaitVerdict(fence: Fence): Promise<boolean> {
-    this.add(fence);
+    this.#monitorLock(fence);
     return (await this.#verdicts.get(idOf(fence))?.promise) ?? false;
   }
 
-  /** Monitors the lock until it no longer has this token. */
-  add(fence: Fence): void {
-    if (this.#locks.has(idOf(fence))) return;
-    const readAt = this.term.clock.now();
-    this.#locks.set(idOf(fence), { fence, contender: contendFrom(readAt), readAt });
-    this.#verdicts.set(idOf(fence), Promise.withResolvers());
-    this.#monitor.runBy(readAt);
+  /** Purges the row's key when its lock no longer has its token. Must be called with each due row of the term. */
+  add(row: EphemeralRow): void {
+    this.#monitorLock(row.fence);
+    this.#keys.add(idOf(row.fence), row);
   }
 
   /** Called when a holder reports a release. */
   lockReleased(fence: Fence): void {
     const lock = this.#locks.get(idOf(fence));
     if (lock === undefined) return;
-    lock.readAt = this.term.clock.now();
+    if (!lock.isBeingRead) this.#heap.remove(lock);
+    lock.checkAt = this.term.clock.now();
+    if (!lock.isBeingRead) this.#heap.add(lock);
     this.#verdicts.getOrInsert(idOf(fence), Promise.withResolvers());
-    this.#monitor.runBy(lock.readAt);
+    this.#monitor.runBy(lock.checkAt);
+  }
+
+  #monitorLock(fence: Fence): void {
+    if (this.#locks.has(idOf(fence))) return;
+    const checkAt = this.term.clock.now();
+    const lock = { fence, contender: contendFrom(checkAt), checkAt, index: 0, isBeingRead: false };
+    this.#locks.set(idOf(fence), lock);
+    this.#heap.add(lock);
+    this.#verdicts.set(idOf(fence), Promise.withResolvers());
+    this.#monitor.runBy(checkAt);
   }
 
   async #checkLocks(): Promise<number> {
-    const { clock } = this.term;
-    const now = clock.now();
-    const due = this.#locks.values().filter(({ readAt }) => readAt <= now);
-    const batch = due.take(BATCH_LOCKS).toArray();
+    const now = this.term.clock.now();
+    const batch = this.#heap.take(now, BATCH_LOCKS);
     await Promise.all(batch.map((lock) => this.#check(lock)));
-    if (batch.length === BATCH_LOCKS) return now;
-    const nextAt = earliest(this.#locks.values().map(({ readAt }) => readAt));
-    return Math.max(nextAt, now + COLLECT_MS);
+    return batch.length === BATCH_LOCKS ? now : Math.max(this.#heap.nextAt, now + COLLECT_MS);
   }
 
   async #check(lock: MonitoredLock): Promise<void> {
     const { clock } = this.term;
-    lock.readAt = clock.now() + READ_EVERY_MS;
+    const id = idOf(lock.fence);
+    lock.isBeingRead = true;
+    lock.checkAt = clock.now() + READ_EVERY_MS;
     let hasEnded = false;
     try {
       hasEnded = await this.#hasEnded(lock);
     } catch (error) {
-      lock.readAt = clock.now() + RETRY_MS;
+      lock.checkAt = clock.now() + RETRY_MS;
       this.#monitor.reportFailure(error);
     }
+    lock.isBeingRead = false;
+    if (!hasEnded) this.#heap.add(lock);
     // A release may have been reported during the read.
-    if (!hasEnded && lock.readAt <= clock.now()) return;
-    this.#verdicts.get(idOf(lock.fence))?.resolve(hasEnded);
-    this.#verdicts.delete(idOf(lock.fence));
+    if (!hasEnded && lock.checkAt <= clock.now()) return;
+    this.#verdicts.get(id)?.resolve(hasEnded);
+    this.#verdicts.delete(id);
     if (!hasEnded) return;
-    this.#locks.delete(idOf(lock.fence));
-    this.#ended.set(idOf(lock.fence), clock.now());
+    this.#locks.delete(id);
+    const rows = this.#keys.take(id);
+    if (rows === null) this.#ended.set(id, clock.now());
+    else for (const row of rows) this.#due.set(row, clock.now());
     this.loop.runBy(clock.now());
   }
 
@@ -129,8 +152,8 @@ export class EphemeralExpirer {
     if (!namesHolder(row, token)) return true;
     const { state, attempt } = decideTakeover(lock.contender, row, clock.now(), TAKEOVER);
     lock.contender = state;
-    lock.readAt = Math.min(
-      lock.readAt,
+    lock.checkAt = Math.min(
+      lock.checkAt,
       attempt === null ? state.attemptAt : clock.now() + RETRY_MS,
     );
     if (attempt === null) return false;
@@ -149,26 +172,41 @@ export class EphemeralExpirer {
     return { rows: new DueScan(this.term.store, "ephemeral", this.timeline.position), ended };
   }
 
+  /** Purges a page of the remembered keys, and one of the scan. So neither waits for the other's end. */
   async #expirePage(): Promise<number> {
-    if (this.#scan === null && this.#ended.size === 0) return Infinity;
-    this.#scan ??= this.#startScan();
-    const { rows, ended } = this.#scan;
-    const page = await rows.nextPage();
-    const due = page.filter(({ fence }) => ended.has(idOf(fence)));
-    for (const { fence } of page) if (!ended.has(idOf(fence))) this.add(fence);
-    if (rows.isComplete) this.#scan = null;
-    if (due.length === 0) return 0;
+    if (this.#due.size === 0 && this.#scan === null && this.#ended.size === 0) return Infinity;
+    const due = await this.#scanPage();
+    for (const [row, endedAt] of this.#due.entries().take(PAGE.count)) {
+      this.#due.delete(row);
+      due.set(row, endedAt);
+    }
+    if (due.size === 0) return 0;
+    const versions = [...due.keys()];
     const failures = await this.term
-      .lookUpNewest(due)
-      .then(({ newest }) => this.term.expireVersions("ephemeral", due, newest))
-      .catch((error: unknown) => due.map((version) => ({ version, error })));
+      .lookUpNewest(versions)
+      .then(({ newest }) => this.term.expireVersions("ephemeral", versions, newest))
+      .catch((error: unknown) => versions.map((version) => ({ version, error })));
     for (const { version, error } of failures) {
       this.loop.reportFailure(error);
       // The next scan tries again.
-      const id = idOf(version.fence);
-      this.#ended.set(id, ended.get(id) as number);
+      this.#ended.set(idOf(version.fence), due.get(version) as number);
     }
     return failures.length === 0 ? 0 : this.term.clock.now() + RETRY_MS;
+  }
+
+  /** Returns the rows of ended tokens in the scan's next page, with the moments of the ends. */
+  async #scanPage(): Promise<Map<EphemeralRow, number>> {
+    const due = new Map<EphemeralRow, number>();
+    if (this.#scan === null && this.#ended.size === 0) return due;
+    this.#scan ??= this.#startScan();
+    const { rows, ended } = this.#scan;
+    for (const row of await rows.nextPage()) {
+      const endedAt = ended.get(idOf(row.fence));
+      if (endedAt === undefined) this.add(row);
+      else due.set(row, endedAt);
+    }
+    if (rows.isComplete) this.#scan = null;
+    return due;
   }
 }
 

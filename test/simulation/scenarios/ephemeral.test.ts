@@ -237,3 +237,14 @@ test("a failed purge of ephemeral keys is logged and repeated", () => {
   story.cluster.storeFaults.appendError = null;
   story.untilPurged(1_000 + AT_ONCE_MS);
 });
+
+test("the keys of a lock that do not fit in the leader's memory are found by a scan, which spares other locks' keys", () => {
+  const [, pod, other] = start();
+  story.put(other, "key", "up", ephemeral);
+  const longKeys = Array.from({ length: 2_200 }, (_, i) => `${i}`.padEnd(4_000, "k"));
+  story.value(Promise.all(longKeys.map((key) => pod.core.log.put(key, "", ephemeral))));
+  story.pass(1_000);
+  story.cluster.stop(pod);
+  story.pass(5_000);
+  expect([story.marked("purged"), story.history()]).toEqual([longKeys.length, ["up"]]);
+});

@@ -191,6 +191,7 @@ export function unavailableForMs({ code, retryDelayMs = 0 }: HedgerowError): num
 }
 
 function isRetryable(failure: HedgerowError, repeatable: boolean): boolean {
+  if (failure.reason === "too_many_waiters") return false;
   // `other_cluster`: another cluster's node now has the previous leader's address.
   const isLeaderElsewhere = HedgerowError.is(
     failure,

@@ -7,7 +7,7 @@ import type { AcquireOutcome, Permit, PermitChange, SemaphoreStore } from "../..
 import type { SemaphoreContext } from "../context.ts";
 import type { PermitWaiter, PermitRef } from "./permit-queue.ts";
 import { type RequestOutcome, type RequestStatus, SemaphoreState } from "./state.ts";
-import type { WaiterRegistry } from "./waiter-registry.ts";
+import { tooManyWaitersError, type WaiterRegistry } from "./waiter-registry.ts";
 
 /** Timeout of a read, and pauses after a failed call to the store, in milliseconds. */
 const READ_TIMEOUT_MS = 2_000;
@@ -96,16 +96,16 @@ export class PermitAllocator {
     const { permit, waits } = waiter;
     const { waiters } = this.term;
     return this.#call(async () => {
-      if (waits) waiters.checkCapacity();
+      // A retry keeps its permit or position, and a try never queues.
+      const isNewWaiter = (): boolean => waits && this.state.find(permit) === null;
+      if (isNewWaiter()) waiters.checkCapacity();
       if (this.state.shared) this.#fresh = false;
       for (;;) {
         await this.#refresh();
         this.term.checkNotRevoked(this.name, permit);
         if (this.term.isReleased(permit.grant)) throw permitReleasedError();
-        if (this.state.waiting >= MAX_WAITING) {
-          const message = `semaphore: ${MAX_WAITING} callers wait already: try again later`;
-          throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
-        }
+        if (this.state.waiting >= MAX_WAITING && isNewWaiter())
+          throw tooManyWaitersError(`semaphore: ${MAX_WAITING} callers wait already`);
         let status: RequestStatus | null = this.state.apply(waiter);
         this.#wake();
         while (status === "due") {

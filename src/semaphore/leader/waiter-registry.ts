@@ -62,8 +62,7 @@ export class WaiterRegistry {
   /** Throws `overloaded` if the maximum is reached. */
   checkCapacity(): void {
     if (this.#nodeOf.size < MAX_WAITERS) return;
-    const message = `semaphores: ${MAX_WAITERS} wait already: try again later`;
-    throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
+    throw tooManyWaitersError(`semaphores: ${MAX_WAITERS} wait already`);
   }
 
   /** Adds a waiter. A process with a new incarnation keeps its positions. */
@@ -165,4 +164,10 @@ export class WaiterRegistry {
       }
     });
   }
+}
+
+/** The caller's node does not retry this refusal. Its retries would hold up the node's requests for other semaphores. */
+export function tooManyWaitersError(problem: string): HedgerowError {
+  const extras = { reason: "too_many_waiters", retryDelayMs: 100 } as const;
+  return new HedgerowError("overloaded", `${problem}: try again later`, extras);
 }

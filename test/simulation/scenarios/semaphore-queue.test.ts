@@ -4,6 +4,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, FAILOVER_MS, HAND_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
 
@@ -279,4 +280,26 @@ test("waiters that give up while the semaphore's rows are out of reach do not de
   story.pass(2 * EXPIRY_MS);
   isAway = false;
   story.untilHeld(patient, EXPIRY_MS / 2);
+});
+
+test("a caller beyond the 10,000 waiters of a semaphore is refused at once, and holds up no other semaphore", () => {
+  story = new SemaphoreStory({ leaseMs: 30_000 });
+  const [leader, first, second] = story.leaderFirst();
+  story.taken(second);
+  const acquire = ({ core }: SimulatedNode, owner: string) =>
+    core.semaphores.semaphore("jobs", 1).acquire({ owner });
+  for (let i = 0; i < 10_000; i++) acquire(leader, `waiter-${i}`).catch(() => {});
+  story.pass(1_000);
+  const refused = Array.from({ length: 200 }, (_, i) =>
+    acquire(first, `late-${i}`).catch((error) => error),
+  );
+  const { value: errors, tookMs } = story.outcome(Promise.all(refused), 1_000);
+  expect(new Set(errors?.map(({ code, message }) => `${code}: ${message}`))).toEqual(
+    new Set(["overloaded: semaphore: 10000 callers wait already: try again later"]),
+  );
+  expect(tookMs).toBeLessThan(100);
+  expect([story.try(first).error?.code, story.try(first, { name: "other" }).error]).toEqual([
+    "taken",
+    null,
+  ]);
 });

@@ -12,11 +12,12 @@ import { checkSemaphore, checkSemaphoreName } from "../api/checks/locks.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
 import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";
 import { keyOf } from "./local-permits.ts";
+import { PermitRenewer } from "./permit-renewer.ts";
 import type { SemaphoreContext } from "./context.ts";
 import { isGoLeaderError } from "./go-permits.ts";
 import type { FoundGrant } from "./leader/state.ts";
 
-const { findPermit, releasePermit, renewPermits } = ClaimService.method;
+const { findPermit, releasePermit } = ClaimService.method;
 
 /** Maximum length of `hold`, which is part of a grant. The leader limits the length of grants to 64. */
 const MAX_HOLD_LENGTH = 58;
@@ -52,6 +53,7 @@ export class PermitLeases {
   /** The grants that a call at this node is requesting. */
   readonly #requested = new Set<string>();
   readonly #held: RenewedClaims;
+  readonly #renewer: PermitRenewer;
 
   /** `acquireOnce` acquires a permit that this node does not renew, and returns the deadline by this node's clock. */
   constructor(
@@ -59,6 +61,7 @@ export class PermitLeases {
     private readonly acquireOnce: (request: PermitRequest, call: CallOptions) => Promise<number>,
   ) {
     this.#held = new RenewedClaims(options.runtime.clock);
+    this.#renewer = new PermitRenewer(options);
   }
 
   /** Number of permits that callers hold through this node. */
@@ -142,11 +145,8 @@ export class PermitLeases {
 
   /** Renews a permit. Returns null if the leader does not know it. */
   async #renew(claim: PermitClaim, operation: Operation): Promise<number | null> {
-    const request = () => ({ claims: [claim] });
-    const { reply, sentAt } = await askLeader(this.options, operation, renewPermits, request);
-    if (reply.lost.length === 0) {
-      return this.#remember(claim, this.options.timing.heldUntil(sentAt, reply.leaseMs));
-    }
+    const heldUntil = await this.#renewer.renew(claim, operation);
+    if (heldUntil !== null) return this.#remember(claim, heldUntil);
     this.#forget(claim);
     return null;
   }

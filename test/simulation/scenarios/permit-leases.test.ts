@@ -1,5 +1,5 @@
 // Callers without a stream, behind a balancer that sends each call to another node.
-import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -265,4 +265,40 @@ test("with an earlier leader an owner whose permit has expired has nothing to re
   story.value(caller.acquire(0, nodes[1]));
   story.pass(EXPIRY_MS);
   expect(caller.release(nodes[1]).value).toBe(false);
+});
+
+test("many renewals at one node share requests to the leader, and each gets its own result", () => {
+  const [leader, second] = nodes;
+  const acquire = (i: number) =>
+    second.core.semaphores.leases.acquire(
+      { semaphore: `customer-${i}`, limit: 1, owner: "a", hold: "same", waitMs: 0 },
+      { timeoutMs: 10_000 },
+    );
+  const acquireAll = () => Array.from({ length: 200 }, (_, i) => acquire(i));
+  const outcomesOf = (calls: Promise<number>[]) =>
+    story.value(
+      Promise.all(
+        calls.map((call) =>
+          call.then(
+            () => "held",
+            ({ code }) => code,
+          ),
+        ),
+      ),
+    );
+  outcomesOf(acquireAll());
+  story.value(leader.core.semaphores.server.revoke("customer-199", "a"));
+  const requests = spyOn(leader.core.semaphores.server, "serveRenew");
+  const expected = [...Array(199).fill("held"), "claim_lost"];
+  expect(outcomesOf(acquireAll())).toEqual(expected);
+  expect(requests.mock.calls.length).toBeLessThan(20);
+  requests.mockRestore();
+  const { server } = leader.core.semaphores;
+  const serve = server.serveRenew.bind(server);
+  spyOn(server, "serveRenew").mockImplementation(async (request) => {
+    if (request.claims.every(({ semaphore }) => semaphore !== "customer-200"))
+      return await serve(request);
+    throw new HedgerowError("store_failed", "failing on purpose");
+  });
+  expect(outcomesOf([...acquireAll(), acquire(200)])).toEqual([...expected, "store_failed"]);
 });

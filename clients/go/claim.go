@@ -18,6 +18,9 @@ const (
 	releaseTimeout = 5 * time.Second
 	// Timeout of the release of a claim that was lost or never confirmed. It has probably ended, and the node may be gone.
 	lostReleaseTimeout = 500 * time.Millisecond
+	// Above this number of locks and permits, a slow renewal is not repeated before its timeout. That would slow a busy
+	// client or node.
+	manyClaims = 256
 )
 
 // renewalInterval is the time from a successful renewal to the next. It leaves most of the lease for an outage.
@@ -45,6 +48,8 @@ type grant struct {
 
 	renew   func(context.Context) (lease time.Duration, err error)
 	release func(context.Context) error
+	// Whether it is a lock or permit, and not an attempt of a schedule.
+	isAcquired bool
 }
 
 // claim is a lock, permit or attempt of a schedule that this client renews until it is released or lost. Each lease
@@ -64,6 +69,7 @@ type claim struct {
 	// Closes, under mu, when the lease is first known to be valid.
 	confirmed chan struct{}
 	renewals  sync.WaitGroup
+	inFlight  atomic.Int32 // the number of these renewals
 	endOnce   sync.Once
 
 	mu    sync.Mutex
@@ -105,6 +111,9 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 		cl.releaseUnconfirmed(ctx)
 		return nil, err
 	}
+	if g.isAcquired {
+		c.acquiredClaims.Add(1)
+	}
 	c.claims.Store(cl, nil)
 	cl.forgetIfLost()
 	return cl, nil
@@ -138,8 +147,11 @@ func (cl *claim) keepAlive() {
 		if cl.grant.isShared {
 			cl.retryAt = now.Add(max(minRenewalInterval, renewalInterval(cl.lease)))
 		}
-		cl.renewals.Add(1)
-		go cl.renew(renewalTimeout(cl.lease))
+		if cl.inFlight.Load() == 0 || !cl.grant.isAcquired || !cl.client.hasManyClaims() {
+			cl.renewals.Add(1)
+			cl.inFlight.Add(1)
+			go cl.renew(renewalTimeout(cl.lease))
+		}
 	}
 	untilRenewal := max(cl.renewAt.Sub(now), cl.retryAt.Sub(now))
 	pause := min(untilRenewal, cl.deadline.Sub(now), maxCheckInterval)
@@ -163,6 +175,7 @@ func (cl *claim) stopRenewals() {
 
 func (cl *claim) renew(timeout time.Duration) {
 	defer cl.renewals.Done()
+	defer cl.inFlight.Add(-1)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	sentAt := time.Now()
@@ -239,8 +252,21 @@ func (cl *claim) lose(reason string) {
 // forgetIfLost removes a lost claim from the client, since the program need not release it.
 func (cl *claim) forgetIfLost() {
 	if errors.Is(context.Cause(cl.ctx), ErrClaimLost) {
-		cl.client.claims.Delete(cl)
+		cl.forget()
 	}
+}
+
+func (cl *claim) forget() {
+	if _, wasKnown := cl.client.claims.LoadAndDelete(cl); wasKnown && cl.grant.isAcquired {
+		cl.client.acquiredClaims.Add(-1)
+	}
+}
+
+func (c *Client) hasManyClaims() bool { return c.acquiredClaims.Load() > manyClaims }
+
+// renewalPolicy is the policy of the next renewal of a lock or permit. With many claims an attempt gets the whole timeout.
+func (c *Client) renewalPolicy(what string) policy {
+	return policy{what: what, allowedInClose: true, atMostOnce: c.hasManyClaims()}
 }
 
 func (cl *claim) release() { cl.end(&Error{Code: ErrCanceled, Message: cl.what + " is released"}) }
@@ -248,7 +274,7 @@ func (cl *claim) release() { cl.end(&Error{Code: ErrCanceled, Message: cl.what +
 // end ends the claim's contexts with this reason, then releases it at a node.
 func (cl *claim) end(reason error) {
 	cl.endOnce.Do(func() {
-		defer cl.client.claims.Delete(cl)
+		defer cl.forget()
 		wasHeld := cl.err() == nil
 		cl.cancel(reason)
 		cl.stopRenewals() // a later renewal would acquire a permit again

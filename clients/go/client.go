@@ -76,6 +76,8 @@ type Client struct {
 	schedules *scheduleSet
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
+	// Number of the locks and permits among the claims.
+	acquiredClaims atomic.Int32
 	// The set of each open *recordSender.
 	spillWriters sync.Map
 	// Timeout of a call that appends or fetches records.

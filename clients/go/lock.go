@@ -81,9 +81,9 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 		}
 		token := response.GetToken()
 		return grant{
-			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt, isAcquired: true,
 			renew: func(ctx context.Context) (time.Duration, error) {
-				response, err := call(ctx, c, holding, api.AcquireLock, &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token})
+				response, err := call(ctx, c, c.renewalPolicy(what), api.AcquireLock, &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token})
 				return response.GetLease().AsDuration(), err
 			},
 			release: func(ctx context.Context) error {

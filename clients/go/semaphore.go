@@ -104,9 +104,9 @@ func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOpti
 		}
 		owner := response.GetOwner()
 		return grant{
-			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt, isAcquired: true,
 			renew: func(ctx context.Context) (time.Duration, error) {
-				response, err := call(ctx, c, holding, api.AcquireSemaphore,
+				response, err := call(ctx, c, c.renewalPolicy(what), api.AcquireSemaphore,
 					&pb.AcquireSemaphoreRequest{Name: s.name, Limit: limit, Owner: owner, Hold: hold, Wait: durationpb.New(0)})
 				return response.GetLease().AsDuration(), err
 			},

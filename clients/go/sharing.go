@@ -21,7 +21,7 @@ var errNotSent = errors.New("the call was not sent")
 // src/client/transport/DESIGN.md has the rules, under "Shared requests".
 type sharingAPI struct {
 	api
-	reads, watchReads, writes, claims *callQueue
+	reads, watchReads, writes, claims, renewals *callQueue
 }
 
 func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
@@ -30,14 +30,16 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 	}
 	sendReads := batchMethod(e.api.BatchReads,
 		func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })
+	sendClaims := batchMethod(e.api.BatchClaims,
+		func(calls []*pb.BatchedCall) *pb.BatchClaimsRequest { return &pb.BatchClaimsRequest{Calls: calls} })
 	return &sharingAPI{
 		api:        e.api,
 		reads:      queue(sendReads),
 		watchReads: &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter},
 		writes: queue(batchMethod(e.api.BatchWrites,
 			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
-		claims: queue(batchMethod(e.api.BatchClaims,
-			func(calls []*pb.BatchedCall) *pb.BatchClaimsRequest { return &pb.BatchClaimsRequest{Calls: calls} })),
+		claims:   queue(sendClaims),
+		renewals: queue(sendClaims),
 	}
 }
 
@@ -71,10 +73,7 @@ func (s *sharingAPI) Purge(ctx context.Context, r *pb.PurgeRequest) (*pb.PurgeRe
 }
 
 func (s *sharingAPI) AcquireLock(ctx context.Context, r *pb.AcquireLockRequest) (*pb.AcquireLockResponse, error) {
-	if r.WaitId == nil { // a renewal
-		return s.api.AcquireLock(ctx, r)
-	}
-	return share(ctx, s.claims, "AcquireLock", s.api.AcquireLock, r)
+	return share(ctx, s.queueOf(r.WaitId), "AcquireLock", s.api.AcquireLock, r)
 }
 
 func (s *sharingAPI) ReleaseLock(ctx context.Context, r *pb.ReleaseLockRequest) (*pb.ReleaseLockResponse, error) {
@@ -82,14 +81,25 @@ func (s *sharingAPI) ReleaseLock(ctx context.Context, r *pb.ReleaseLockRequest) 
 }
 
 func (s *sharingAPI) AcquireSemaphore(ctx context.Context, r *pb.AcquireSemaphoreRequest) (*pb.AcquireSemaphoreResponse, error) {
-	if r.WaitId == nil { // a renewal
-		return s.api.AcquireSemaphore(ctx, r)
-	}
-	return share(ctx, s.claims, "AcquireSemaphore", s.api.AcquireSemaphore, r)
+	return share(ctx, s.queueOf(r.WaitId), "AcquireSemaphore", s.api.AcquireSemaphore, r)
 }
 
 func (s *sharingAPI) ReleaseSemaphore(ctx context.Context, r *pb.ReleaseSemaphoreRequest) (*pb.ReleaseSemaphoreResponse, error) {
 	return share(ctx, s.claims, "ReleaseSemaphore", s.api.ReleaseSemaphore, r)
+}
+
+// queueOf returns the queue of a request for a claim. Only a renewal has no wait id, and no acquisition may delay it.
+func (s *sharingAPI) queueOf(waitID *string) *callQueue {
+	if waitID == nil {
+		return s.renewals
+	}
+	return s.claims
+}
+
+// claimRequest acquires or renews a lock or permit.
+type claimRequest interface {
+	GetWait() *durationpb.Duration
+	GetWaitId() string
 }
 
 type messagePointer[Message any] interface {
@@ -104,7 +114,8 @@ func share[Request proto.Message, Response any, Pointer messagePointer[Response]
 	if proto.Size(request) > maxSharedRequest {
 		return sendAlone(ctx, request)
 	}
-	acquisition, isAcquisition := any(request).(interface{ GetWait() *durationpb.Duration })
+	acquisition, isAcquisition := any(request).(claimRequest)
+	isAcquisition = isAcquisition && acquisition.GetWaitId() != ""
 	mayWait := isAcquisition && acquisition.GetWait().AsDuration() > 0
 	if slot, ok := q.tryAlone(mayWait); ok {
 		defer q.free(slot)

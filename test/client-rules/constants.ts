@@ -214,7 +214,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 60_000,
       why: "An older node gets few useless requests, and its update is noticed soon.",
       typescript: "call-queue.ts REFUSED_MS",
-      python: "_transport/call_queue.py _UNSUPPORTED_PAUSE",
+      python: "_transport/call_queue.py UNSUPPORTED_PAUSE",
       go: "refusalTime",
     },
   ],
@@ -316,6 +316,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       typescript: "lease-renewer.ts MIN_INTERVAL_MS, attachment-renewer.ts MIN_RENEW_AFTER_MS",
       python: "_claims/claim.py _MIN_RENEWAL_INTERVAL, attachment.py _MIN_RENEWAL_INTERVAL",
       go: "minRenewalInterval",
+    },
+    {
+      what: "number of locks and permits above which a slow renewal is not repeated before its timeout",
+      count: 256,
+      why: "So many are slow because the client or the node is busy, and further renewals would lose the claims.",
+      typescript: "client-claims.ts MANY_CLAIMS",
+      python: "_claims/renewal_sender.py _MANY_CLAIMS",
+      go: "manyClaims",
     },
     {
       what: "maximum time between two comparisons of the clock with a deadline",

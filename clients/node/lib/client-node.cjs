@@ -5214,6 +5214,7 @@ function checkLockLease(leaseMs) {
 // src/client/claims/claim-calls.ts
 var import_wkt4 = require("@bufbuild/protobuf/wkt");
 function lockCalls(lock) {
+  const { name, leaseMs, label } = lock;
   return {
     keepsHold: true,
     async acquire(client, { hold, ...wait }, call) {
@@ -5221,8 +5222,8 @@ function lockCalls(lock) {
       const { token, lease } = await client.acquireLock(request, call);
       return { id: token, lease };
     },
-    renew: async (client, { id }, call) => (await client.acquireLock({ ...lock, token: id }, call)).lease,
-    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+    renew: async (client, { id }, call) => (await client.acquireLock({ name, leaseMs, label, token: id }, asRenewal(call))).lease,
+    release: (client, { id }, call) => client.releaseLock({ name, token: id }, call),
     async* open(client, request, call) {
       for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
         yield { id: token, lease };
@@ -5230,7 +5231,7 @@ function lockCalls(lock) {
   };
 }
 function permitCalls(permit, releases) {
-  const { name } = permit;
+  const { name, limit } = permit;
   let hasAsked = false;
   return {
     async acquire(client, request, call) {
@@ -5240,7 +5241,7 @@ function permitCalls(permit, releases) {
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },
-    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ name, limit, hold, owner: id, wait: {} }, asRenewal(call))).lease,
     release: (client, { id, hold }, call) => client.releaseSemaphore({ name, owner: id, hold }, call),
     async releaseUnknown(client, hold, call) {
       const { owner } = permit;
@@ -5252,6 +5253,9 @@ function permitCalls(permit, releases) {
         yield { id: owner, lease };
     }
   };
+}
+function asRenewal(call) {
+  return { isRenewal: true, ...call };
 }
 function grantIdOf(response) {
   const grant = response;
@@ -5361,6 +5365,7 @@ class LeaseRenewer {
   #renewedAt = Number.NEGATIVE_INFINITY;
   #renewAt = Number.POSITIVE_INFINITY;
   #forMs;
+  #inFlight = 0;
   #blocks;
   constructor(options) {
     this.options = options;
@@ -5385,18 +5390,15 @@ class LeaseRenewer {
     const giveUpAt = clock.now() + forMs;
     const confirmation = new AbortController;
     const { signal: ended, leave } = anySignal(signal, confirmation.signal);
-    let inFlight = 0;
     const renew = async () => {
-      inFlight++;
       const renewal = await this.#renew();
-      inFlight--;
       if (renewal === null || clock.now() >= renewal.deadline || ended.aborted)
         return;
       this.#extendTo(renewal);
       confirmation.abort("confirmed");
     };
     while (!ended.aborted && clock.now() < giveUpAt) {
-      if (inFlight < MAX_UNCONFIRMED_RENEWALS)
+      if (this.#inFlight < MAX_UNCONFIRMED_RENEWALS && this.#mayRenew)
         renew();
       const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
       await sleep(clock, pauseMs, ended).catch(() => {});
@@ -5409,7 +5411,8 @@ class LeaseRenewer {
     for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
       if (now >= this.#renewAt) {
         this.#renewAt = now + this.#retryMs;
-        this.#extend();
+        if (this.#mayRenew)
+          this.#extend();
       }
       await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
     }
@@ -5424,6 +5427,9 @@ class LeaseRenewer {
       [this.#renewedAt, this.#deadline] = [sentAt, deadline];
     this.#renewAt = this.options.clock.now() + this.#intervalMs;
   }
+  get #mayRenew() {
+    return this.#inFlight === 0 || this.options.isOneOfMany?.() !== true;
+  }
   get #intervalMs() {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
   }
@@ -5435,9 +5441,11 @@ class LeaseRenewer {
   }
   async #renew() {
     const sentAt = this.options.clock.now();
+    this.#inFlight++;
     const lease = await this.options.renew(this.#timeoutMs).catch(() => {
       return;
     });
+    this.#inFlight--;
     if (lease === undefined)
       return null;
     this.#forMs = import_wkt5.durationMs(lease);
@@ -5478,7 +5486,8 @@ class ClientClaim extends HeldClaim {
       forMs: grant.lease === undefined ? 0 : import_wkt6.durationMs(grant.lease),
       sentAt: grant.sentAt,
       retryShare: grant.retryShare,
-      signal: this.#renewalsEnd.signal
+      signal: this.#renewalsEnd.signal,
+      isOneOfMany: options.isOneOfMany
     });
     grant.lost?.then((error) => this.#loseBy(error));
   }
@@ -5532,7 +5541,8 @@ class ClientClaim extends HeldClaim {
     this.lose(error.facts?.why ?? error.message);
   }
   #renew(timeoutMs) {
-    const renewal = this.#grant.renew({ timeoutMs });
+    const isOneOfMany = this.#options.isOneOfMany?.();
+    const renewal = this.#grant.renew(isOneOfMany ? { timeoutMs, isOneOfMany } : { timeoutMs });
     this.#renewals.add(renewal);
     renewal.then(() => this.#renewalFailure = null, (error) => this.#onRenewalFailed(error)).finally(() => this.#renewals.delete(renewal));
     return renewal;
@@ -6003,7 +6013,7 @@ async function grantByCall({ runtime, acquiring, holding }, calls, {
 var RETRY_MS2 = 100;
 async function acquireClaim(clients, calls, options) {
   const { clock } = clients.runtime;
-  const { what, signal, onUnreleased, onBlocked } = options;
+  const { what, signal, onUnreleased, onBlocked, isOneOfMany } = options;
   const since = clock.now();
   for (;; ) {
     const grant = await new GrantWait(clients, calls, options, since).granted();
@@ -6012,7 +6022,7 @@ async function acquireClaim(clients, calls, options) {
       throw canceledError(what);
     }
     try {
-      const claim = await ClientClaim.confirm({ clock, what, onUnreleased, onBlocked }, grant, signal);
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased, onBlocked, isOneOfMany }, grant, signal);
       if (!signal.aborted)
         return claim;
       await claim.release();
@@ -6057,6 +6067,7 @@ class OlderReleaseCheck {
 // src/client/claims/client-claims.ts
 var DEADLINE_GRACE_MS = 250;
 var MIN_RESPONSE_MS = 1000;
+var MANY_CLAIMS = 256;
 
 class ClientClaims {
   options;
@@ -6155,7 +6166,7 @@ class ClientClaims {
       const clients = { ...this.options, acquiring: trying };
       const { signal } = operation;
       const acquisition = acquireClaim(clients, calls, {
-        ...this.#errorOptions(what),
+        ...this.#claimOptions(what),
         waitMs: 0,
         connectTimeoutMs: limits.timeoutMs,
         signal
@@ -6181,7 +6192,7 @@ class ClientClaims {
       try {
         const mutex = await this.#queues.take(queue, operation);
         const acquisition = acquireClaim(this.options, calls, {
-          ...this.#errorOptions(what),
+          ...this.#claimOptions(what),
           waitMs: Math.max(1, operation.remainingMs()),
           waitedMs: clock.now() - since,
           connectTimeoutMs: this.options.timeoutMs,
@@ -6206,7 +6217,8 @@ class ClientClaims {
       __callDispose(__stack, _err, _hasErr);
     }
   }
-  #errorOptions(what) {
+  #hasManyClaims = () => this.#held.size > MANY_CLAIMS;
+  #claimOptions(what) {
     const message = `${what} was not released: it is free when its lease expires`;
     const onUnreleased = (error) => this.options.logger.warn(message, errorFields(error));
     const onBlocked = (blockedMs) => {
@@ -6214,7 +6226,7 @@ class ClientClaims {
       const fields = { claim: what, blockedMs: Math.round(blockedMs) };
       this.options.warner.warn("blocked", `${problem}: ${BLOCKED_FIX}`, fields);
     };
-    return { what, onUnreleased, onBlocked };
+    return { what, onUnreleased, onBlocked, isOneOfMany: this.#hasManyClaims };
   }
 }
 function waitTimeoutError(what, { timeoutMs }, reason, cause) {
@@ -6656,7 +6668,7 @@ var BATCH_METHODS = [
   METHODS.batchWrites,
   METHODS.batchClaims
 ];
-function batchMethodOf(method, request, { acquisition }) {
+function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
   switch (method) {
     case METHODS.get: {
       const { limit, pageToken } = request;
@@ -6671,7 +6683,7 @@ function batchMethodOf(method, request, { acquisition }) {
       return request.prefix ? null : METHODS.batchWrites;
     case METHODS.acquireLock:
     case METHODS.acquireSemaphore:
-      return acquisition === undefined ? null : METHODS.batchClaims;
+      return acquisition !== undefined || isRenewal ? METHODS.batchClaims : null;
     case METHODS.releaseLock:
     case METHODS.releaseSemaphore:
       return METHODS.batchClaims;
@@ -6823,7 +6835,8 @@ class AttemptSender {
         request: encoded,
         authorization: await this.options.authorization(),
         attempt,
-        acquisition: options.acquisition
+        acquisition: options.acquisition,
+        isRenewal: options.isRenewal
       }) : await plainCall(connection, method, encoded, attempt);
       return response;
     } catch (_catch) {
@@ -7685,15 +7698,16 @@ class SharedRequests {
   }
   call(carrier, options) {
     const call = new SharedAttempt(options);
-    this.#queueOf(carrier, options.connection.url).add(call);
+    this.#queueOf(carrier, options).add(call);
     return call.response();
   }
-  #queueOf(carrier, url) {
-    const byUrl = this.#queues.get(carrier) ?? new Map;
+  #queueOf(carrier, { connection: { url }, isRenewal }) {
+    const kind = isRenewal ? "renewals" : carrier;
+    const byUrl = this.#queues.get(kind) ?? new Map;
     let queue = byUrl.get(url);
     if (queue === undefined) {
       queue = new CallQueue(this.clock, carrier, this.shutdown);
-      this.#queues.set(carrier, byUrl.set(url, queue));
+      this.#queues.set(kind, byUrl.set(url, queue));
     }
     return queue;
   }
@@ -7821,6 +7835,8 @@ class Calls {
   }
   unary(method, given, options) {
     const request = this.#withId(method, import_protobuf8.create(method.input, given));
+    if (options.isOneOfMany)
+      return this.#renewOnce(method, request, options);
     return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
   get(given, options) {
@@ -7854,6 +7870,29 @@ class Calls {
       };
       const rules = { idempotency: "at most once", retries: Infinity, hasEffect: true };
       await this.#retrier.run(operation, attempt, { ...rules, retryUntil });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #renewOnce(method, request, options) {
+    let __stack = [];
+    try {
+      const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
+      const url = this.#addresses.current;
+      try {
+        return (await this.#attempt(url, method, request, operation.timeoutMs, options, operation)).message;
+      } catch (thrown) {
+        if (thrown instanceof NotSent)
+          throw thrown.reason;
+        const error = failureOf(thrown);
+        if (error.code === "timeout")
+          this.#addresses.reconnect(url);
+        if (mayRepeat(error, "read"))
+          this.#addresses.leave(url);
+        throw error;
+      }
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {

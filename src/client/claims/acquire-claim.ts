@@ -10,6 +10,7 @@ export interface AcquireClaimOptions extends GrantWaitOptions {
   /** Called with the reason if a grant was lost before it was confirmed, and the wait continues. */
   readonly onGrantLost?: (error: HedgerowError) => void;
   readonly onBlocked?: ClientClaimOptions["onBlocked"];
+  readonly isOneOfMany?: ClientClaimOptions["isOneOfMany"];
 }
 
 /** Milliseconds until the next request after a grant that no node has confirmed. It only prevents a busy loop. */
@@ -25,7 +26,7 @@ export async function acquireClaim(
   options: AcquireClaimOptions,
 ): Promise<ClientClaim> {
   const { clock } = clients.runtime;
-  const { what, signal, onUnreleased, onBlocked } = options;
+  const { what, signal, onUnreleased, onBlocked, isOneOfMany } = options;
   const since = clock.now();
   for (;;) {
     const grant = await new GrantWait(clients, calls, options, since).granted();
@@ -35,7 +36,7 @@ export async function acquireClaim(
     }
     try {
       const claim = await ClientClaim.confirm(
-        { clock, what, onUnreleased, onBlocked },
+        { clock, what, onUnreleased, onBlocked, isOneOfMany },
         grant,
         signal,
       );

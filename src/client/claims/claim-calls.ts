@@ -55,6 +55,7 @@ export interface ClaimCalls {
 }
 
 export function lockCalls(lock: { name: string; leaseMs: number; label: string }): ClaimCalls {
+  const { name, leaseMs, label } = lock;
   return {
     keepsHold: true,
     async acquire(client, { hold, ...wait }, call) {
@@ -63,8 +64,8 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
       return { id: token, lease };
     },
     renew: async (client, { id }, call) =>
-      (await client.acquireLock({ ...lock, token: id }, call)).lease,
-    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+      (await client.acquireLock({ name, leaseMs, label, token: id }, asRenewal(call))).lease,
+    release: (client, { id }, call) => client.releaseLock({ name, token: id }, call),
     async *open(client, request, call) {
       for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
         yield { id: token, lease };
@@ -77,7 +78,7 @@ export function permitCalls(
   permit: { name: string; limit: number; owner: string },
   releases: OlderReleaseCheck,
 ): ClaimCalls {
-  const { name } = permit;
+  const { name, limit } = permit;
   /** Whether a request was sent to a node that knows holds. Another would release any permit of the owner. */
   let hasAsked = false;
   return {
@@ -89,7 +90,8 @@ export function permitCalls(
       return { id: owner, lease };
     },
     renew: async (client, { id, hold }, call) =>
-      (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+      (await client.acquireSemaphore({ name, limit, hold, owner: id, wait: {} }, asRenewal(call)))
+        .lease,
     release: (client, { id, hold }, call) =>
       client.releaseSemaphore({ name, owner: id, hold }, call),
     async releaseUnknown(client, hold, call) {
@@ -101,6 +103,10 @@ export function permitCalls(
         yield { id: owner, lease };
     },
   };
+}
+
+function asRenewal(call: CallOptions): BatchableCallOptions {
+  return { isRenewal: true, ...call };
 }
 
 /** The `id` of the grant in a response of AcquireLock or AcquireSemaphore. */

@@ -28,6 +28,8 @@ import { OlderReleaseCheck } from "./older-release-check.ts";
 const DEADLINE_GRACE_MS = 250;
 /** Minimum milliseconds for a node to respond. So even a very short wait gets a free lock. */
 const MIN_RESPONSE_MS = 1_000;
+/** Above this number of claims, a slow renewal is not repeated before its timeout. That would slow a busy client or node. */
+const MANY_CLAIMS = 256;
 
 export interface ClientClaimsOptions extends ClaimClients {
   /** For acquisitions that do not wait. It repeats a call until its timeout. */
@@ -172,7 +174,7 @@ export class ClientClaims {
     const clients = { ...this.options, acquiring: trying };
     const { signal } = operation;
     const acquisition = acquireClaim(clients, calls, {
-      ...this.#errorOptions(what),
+      ...this.#claimOptions(what),
       waitMs: 0,
       connectTimeoutMs: limits.timeoutMs,
       signal,
@@ -193,7 +195,7 @@ export class ClientClaims {
     try {
       const mutex = await this.#queues.take(queue, operation);
       const acquisition = acquireClaim(this.options, calls, {
-        ...this.#errorOptions(what),
+        ...this.#claimOptions(what),
         waitMs: Math.max(1, operation.remainingMs()),
         waitedMs: clock.now() - since,
         connectTimeoutMs: this.options.timeoutMs,
@@ -215,7 +217,9 @@ export class ClientClaims {
     }
   }
 
-  #errorOptions(what: string) {
+  readonly #hasManyClaims = (): boolean => this.#held.size > MANY_CLAIMS;
+
+  #claimOptions(what: string) {
     const message = `${what} was not released: it is free when its lease expires`;
     const onUnreleased = (error: unknown) => this.options.logger.warn(message, errorFields(error));
     const onBlocked = (blockedMs: number) => {
@@ -223,7 +227,7 @@ export class ClientClaims {
       const fields = { claim: what, blockedMs: Math.round(blockedMs) };
       this.options.warner.warn("blocked", `${problem}: ${BLOCKED_FIX}`, fields);
     };
-    return { what, onUnreleased, onBlocked };
+    return { what, onUnreleased, onBlocked, isOneOfMany: this.#hasManyClaims };
   }
 }
 

@@ -5,6 +5,7 @@ import { blockedText } from "../../portable/block-meter.ts";
 import { HeldClaim } from "../../portable/held-claim.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import type { BatchableCallOptions } from "../transport/sharing/call-kinds.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 
 /** Timeouts of a release in milliseconds. The second is for a claim that has ended, or that no node has confirmed: its node may be down. */
@@ -27,7 +28,7 @@ export interface Grant extends GrantResponse {
   readonly sentAt?: number;
   /** See `LeaseRenewerOptions`. */
   readonly retryShare?: number | undefined;
-  renew(call: CallOptions): Promise<Duration | undefined>;
+  renew(call: BatchableCallOptions): Promise<Duration | undefined>;
   release(call: CallOptions): Promise<unknown>;
   /** For a claim of a stream: resolves with the reason when the claim is lost before its lease is over. */
   readonly lost?: Promise<HedgerowError>;
@@ -41,6 +42,8 @@ export interface ClientClaimOptions {
   readonly onUnreleased: (error: HedgerowError) => void;
   /** Called if the claim has expired because this process was blocked, with the milliseconds of the block. */
   readonly onBlocked?: ((blockedMs: number) => void) | undefined;
+  /** Whether the client has so many claims that each renewal must be cheap. Default: never. */
+  readonly isOneOfMany?: (() => boolean) | undefined;
 }
 
 /** A claim that this client renews until it is released or lost. `LeaseRenewer` tracks and renews its lease. */
@@ -74,6 +77,7 @@ export class ClientClaim extends HeldClaim {
       sentAt: grant.sentAt,
       retryShare: grant.retryShare,
       signal: this.#renewalsEnd.signal,
+      isOneOfMany: options.isOneOfMany,
     });
     void grant.lost?.then((error) => this.#loseBy(error));
   }
@@ -144,7 +148,8 @@ export class ClientClaim extends HeldClaim {
   }
 
   #renew(timeoutMs: number): Promise<Duration | undefined> {
-    const renewal = this.#grant.renew({ timeoutMs });
+    const isOneOfMany = this.#options.isOneOfMany?.();
+    const renewal = this.#grant.renew(isOneOfMany ? { timeoutMs, isOneOfMany } : { timeoutMs });
     this.#renewals.add(renewal);
     void renewal
       .then(

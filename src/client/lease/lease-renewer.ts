@@ -25,6 +25,8 @@ export interface LeaseRenewerOptions {
   readonly retryShare?: number | undefined;
   /** Aborts when the claim is released or lost, and ends the renewals. */
   readonly signal: AbortSignal;
+  /** Whether the client has so many claims that their renewals must not overlap. Default: never. */
+  readonly isOneOfMany?: (() => boolean) | undefined;
 }
 
 /** A successful renewal, with times by this process's clock. */
@@ -45,6 +47,7 @@ export class LeaseRenewer {
   /** Time of the next renewal. A success postpones it. */
   #renewAt = Number.POSITIVE_INFINITY;
   #forMs: number;
+  #inFlight = 0;
   readonly #blocks: BlockMeter;
 
   constructor(private readonly options: LeaseRenewerOptions) {
@@ -77,17 +80,14 @@ export class LeaseRenewer {
     const giveUpAt = clock.now() + forMs;
     const confirmation = new AbortController();
     const { signal: ended, leave } = anySignal(signal, confirmation.signal);
-    let inFlight = 0;
     const renew = async () => {
-      inFlight++;
       const renewal = await this.#renew();
-      inFlight--;
       if (renewal === null || clock.now() >= renewal.deadline || ended.aborted) return;
       this.#extendTo(renewal);
       confirmation.abort("confirmed");
     };
     while (!ended.aborted && clock.now() < giveUpAt) {
-      if (inFlight < MAX_UNCONFIRMED_RENEWALS) void renew(); // beside the slow ones
+      if (this.#inFlight < MAX_UNCONFIRMED_RENEWALS && this.#mayRenew) void renew(); // beside the slow ones
       const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
       await sleep(clock, pauseMs, ended).catch(() => {}); // the loop checks the signal
     }
@@ -104,7 +104,7 @@ export class LeaseRenewer {
     for (let now = clock.now(); now < this.#deadline && !signal.aborted; now = clock.now()) {
       if (now >= this.#renewAt) {
         this.#renewAt = now + this.#retryMs;
-        void this.#extend();
+        if (this.#mayRenew) void this.#extend();
       }
       await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
     }
@@ -119,6 +119,10 @@ export class LeaseRenewer {
   #extendTo({ sentAt, deadline }: Renewal): void {
     if (deadline > this.#deadline) [this.#renewedAt, this.#deadline] = [sentAt, deadline];
     this.#renewAt = this.options.clock.now() + this.#intervalMs;
+  }
+
+  get #mayRenew(): boolean {
+    return this.#inFlight === 0 || this.options.isOneOfMany?.() !== true;
   }
 
   /** Renews early: a permit's remaining lease must cover a leader's failover and a proxy's health checks after it. */
@@ -139,7 +143,9 @@ export class LeaseRenewer {
   /** Returns null after a failure. */
   async #renew(): Promise<Renewal | null> {
     const sentAt = this.options.clock.now();
+    this.#inFlight++;
     const lease = await this.options.renew(this.#timeoutMs).catch(() => undefined);
+    this.#inFlight--;
     if (lease === undefined) return null;
     this.#forMs = durationMs(lease);
     return { sentAt, deadline: sentAt + this.#forMs };

@@ -177,6 +177,7 @@ export class AttemptSender {
           authorization: await this.options.authorization(),
           attempt,
           acquisition: options.acquisition,
+          isRenewal: options.isRenewal,
         })
       : await plainCall(connection, method, encoded, attempt);
     return response as PlainResponse<MessageShape<O>>;

@@ -47,6 +47,8 @@ import {
   mayRepeat,
   slowAttemptRuleOf,
 } from "./retry-rules.ts";
+import type { BatchableCallOptions } from "./sharing/call-kinds.ts";
+import { NotSent } from "./sharing/shared-attempt.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
 import { WatchOpener } from "./watch-opener.ts";
 
@@ -139,9 +141,10 @@ export class Calls {
   unary<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     given: MessageInitShape<I>,
-    options: CallOptions,
+    options: BatchableCallOptions,
   ): Promise<MessageShape<O>> {
     const request = this.#withId(method, create(method.input, given));
+    if (options.isOneOfMany) return this.#renewOnce(method, request, options);
     return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
 
@@ -183,6 +186,26 @@ export class Calls {
     };
     const rules = { idempotency: "at most once", retries: Infinity, hasEffect: true } as const;
     await this.#retrier.run(operation, attempt, { ...rules, retryUntil });
+  }
+
+  /** Makes one attempt with the whole timeout. After a failure the claim's next renewal goes to another node. */
+  async #renewOnce<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    request: MessageShape<I>,
+    options: CallOptions,
+  ): Promise<MessageShape<O>> {
+    using operation = this.#begin(method.name, options, this.options.timeoutMs);
+    const url = this.#addresses.current;
+    try {
+      return (await this.#attempt(url, method, request, operation.timeoutMs, options, operation))
+        .message;
+    } catch (thrown) {
+      if (thrown instanceof NotSent) throw thrown.reason;
+      const error = failureOf(thrown);
+      if (error.code === "timeout") this.#addresses.reconnect(url);
+      if (mayRepeat(error, "read")) this.#addresses.leave(url);
+      throw error;
+    }
   }
 
   /** Calls `make` when the method's limiter admits it. All requests that it sends by `send` have one deadline. */

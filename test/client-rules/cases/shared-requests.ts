@@ -1,6 +1,6 @@
 // "Shared requests" of src/client/transport/DESIGN.md. The clock stands still between steps, so a request in flight is late only
 // after a step that waits.
-import type { Call, Case, Method, Response, Step } from "../case.ts";
+import type { Call, Case, Fields, Method, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
 import { DONE, found, NO_NODE_BEHIND_PROXY, REFUSALS, WRITTEN } from "./responses.ts";
 
@@ -530,7 +530,7 @@ function claims({
       ],
     },
     {
-      name: `the renewal of a ${kind} never queues, and its release does`,
+      name: `the renewal of a ${kind} does not queue behind acquisitions, and its release does`,
       steps: [
         [{ call: kind, name }, { request: acquire, with: wanted, respond: granted }, { returns }],
         { passMs: 996 },
@@ -562,9 +562,58 @@ function claims({
   ];
 }
 
+/** The client gets this many claims at one moment, for 8 s. */
+function holdingAll({ tryKind, acquire }: ClaimKind, count: number): Step[] {
+  const granted = { message: { [tryKind === "tryLock" ? "token" : "owner"]: "7", lease: "8s" } };
+  return Array.from({ length: count }, (_, i): Step[] => [
+    { call: tryKind, name: `claim-${i}`, ...(tryKind === "tryPermit" && { owner: "7" }) },
+    { request: acquire, respond: granted },
+    { returns: "7" },
+  ]).flat();
+}
+
+const RENEWAL = { waitId: null };
+
+const RENEWALS: readonly Case[] = [
+  ...CLAIM_KINDS.map((claimKind): Case => {
+    const single: Step = { request: claimKind.acquire, with: RENEWAL, respond: "nothing" };
+    const calls = Array<Fields>(2).fill({ method: claimKind.acquire, ...RENEWAL });
+    return {
+      name: `renewals of ${claimKind.kind}s that are due together share a request, and go singly if it is refused`,
+      steps: [
+        holdingAll(claimKind, 4),
+        [
+          { ...single, afterMs: 1_000 },
+          { ...single, afterMs: 0 },
+        ],
+        { request: "BatchClaims", with: { calls }, respond: { error: "not_supported" } },
+        Array<Step>(2).fill({ ...single, afterMs: 0 }),
+      ],
+    };
+  }),
+  {
+    name: "with over 256 claims, a slow renewal is not repeated before its timeout, and then at the next address",
+    client: { addresses: 2 },
+    steps: [
+      holdingAll(CLAIM_KINDS[0] as ClaimKind, 260),
+      { whenever: "AcquireLock", respond: "nothing" },
+      { whenever: "BatchClaims", respond: "nothing" },
+      { passMs: 1_100 },
+      // Any further renewal loses a lock, which no step expects.
+      { whenever: "AcquireLock", respond: { error: "claim_lost" } },
+      { whenever: "BatchClaims", respond: { error: "not_supported" } },
+      { passMs: 1_600 },
+      { whenever: "AcquireLock", respond: "nothing" },
+      { whenever: "BatchClaims", respond: "nothing" },
+      { request: "BatchClaims", to: "b", afterMs: { min: 0, max: 1_000 }, respond: "nothing" },
+    ],
+  },
+];
+
 export const SHARED_REQUESTS: readonly Case[] = [
   ...QUEUES,
   ...RESULTS,
   ...FAILURES,
   ...CLAIM_KINDS.flatMap(claims),
+  ...RENEWALS,
 ];

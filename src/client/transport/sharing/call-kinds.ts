@@ -27,13 +27,17 @@ export interface BatchableAcquisition {
 
 export interface BatchableCallOptions extends CallOptions {
   readonly acquisition?: BatchableAcquisition;
+  /** Whether the call renews a lock or permit. Renewals have a queue of their own, so no acquisition delays them. */
+  readonly isRenewal?: boolean;
+  /** Whether the renewal is one of a client with many claims. It then has a single attempt. */
+  readonly isOneOfMany?: boolean;
 }
 
 /** The method that can carry this call; null if the call always needs a request of its own. */
 export function batchMethodOf(
   method: DescMethod,
   request: Message,
-  { acquisition }: BatchableCallOptions,
+  { acquisition, isRenewal = false }: BatchableCallOptions,
 ): BatchMethod | null {
   switch (method) {
     case METHODS.get: {
@@ -49,7 +53,7 @@ export function batchMethodOf(
       return (request as { prefix?: string }).prefix ? null : METHODS.batchWrites;
     case METHODS.acquireLock:
     case METHODS.acquireSemaphore:
-      return acquisition === undefined ? null : METHODS.batchClaims;
+      return acquisition !== undefined || isRenewal ? METHODS.batchClaims : null;
     case METHODS.releaseLock:
     case METHODS.releaseSemaphore:
       return METHODS.batchClaims;

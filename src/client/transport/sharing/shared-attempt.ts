@@ -32,6 +32,7 @@ export interface SharedAttemptOptions {
   readonly authorization: string | undefined;
   readonly attempt: Operation;
   readonly acquisition: BatchableAcquisition | undefined;
+  readonly isRenewal?: boolean | undefined;
 }
 
 /** How an attempt travels. */

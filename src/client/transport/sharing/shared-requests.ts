@@ -6,7 +6,7 @@ import { SharedAttempt, type SharedAttemptOptions } from "./shared-attempt.ts";
 
 /** The queues of a client: one for each address and kind of call. */
 export class SharedRequests {
-  readonly #queues = new Map<BatchMethod, Map<string, CallQueue>>();
+  readonly #queues = new Map<BatchMethod | "renewals", Map<string, CallQueue>>();
 
   /** `shutdown` ends all batches. */
   constructor(
@@ -17,16 +17,20 @@ export class SharedRequests {
   /** Makes one attempt of a call that `carrier` can carry. Throws `NotSent`, or the attempt's error. */
   call(carrier: BatchMethod, options: SharedAttemptOptions): Promise<PlainResponse> {
     const call = new SharedAttempt(options);
-    this.#queueOf(carrier, options.connection.url).add(call);
+    this.#queueOf(carrier, options).add(call);
     return call.response();
   }
 
-  #queueOf(carrier: BatchMethod, url: string): CallQueue {
-    const byUrl = this.#queues.get(carrier) ?? new Map<string, CallQueue>();
+  #queueOf(
+    carrier: BatchMethod,
+    { connection: { url }, isRenewal }: SharedAttemptOptions,
+  ): CallQueue {
+    const kind = isRenewal ? "renewals" : carrier;
+    const byUrl = this.#queues.get(kind) ?? new Map<string, CallQueue>();
     let queue = byUrl.get(url);
     if (queue === undefined) {
       queue = new CallQueue(this.clock, carrier, this.shutdown);
-      this.#queues.set(carrier, byUrl.set(url, queue));
+      this.#queues.set(kind, byUrl.set(url, queue));
     }
     return queue;
   }

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from functools import partial
 
 from protobuf.wkt import Duration
 
@@ -41,6 +42,8 @@ class Grant:
     release: Callable[[float], Awaitable[object]]
     is_shared: bool = False
     """Whether the renewals share requests with many others. They are then retried no faster than they are due."""
+    is_one_of_many: Callable[[], bool] = lambda: False
+    """Whether the client has so many claims that their renewals must not overlap."""
 
 
 class Claim:
@@ -60,7 +63,7 @@ class Claim:
         self._confirmed = asyncio.Event()
         """Set when the work may start: at once after a quick grant, else after the first renewal."""
         self._has_seen_expiry = False
-        self._renewals: set[asyncio.Task[None]] = set()
+        self._renewals: set[asyncio.Future[Duration | None]] = set()
         self._releasing: asyncio.Task[None] | None = None
         self._is_left_to_expire = False
         self._retry_at = sent_at
@@ -128,21 +131,27 @@ class Claim:
         if time >= max(self._renew_at, self._retry_at):
             share = _RENEWAL_SHARE if self._grant.is_shared else _RETRY_SHARE
             self._retry_at = time + max(self._lease * share, _MIN_RENEWAL_INTERVAL)
-            renewal = asyncio.create_task(self._renew())
-            self._renewals.add(renewal)
-            renewal.add_done_callback(self._renewals.discard)
+            if not self._renewals or not self._grant.is_one_of_many():
+                self._start_renewal(time)
         delay = min(max(self._renew_at, self._retry_at) - time, self._deadline - time, _MAX_TICK_INTERVAL)
         self._timer = Timer(delay, self._tick)
 
-    async def _renew(self) -> None:
-        sent_at = now()
-        try:
-            lease = await self._grant.renew(max(self._lease * _RENEWAL_TIMEOUT_SHARE, _MIN_RENEWAL_INTERVAL))
-        except HedgerowError as error:
+    def _start_renewal(self, sent_at: float) -> None:
+        timeout = max(self._lease * _RENEWAL_TIMEOUT_SHARE, _MIN_RENEWAL_INTERVAL)
+        renewal = asyncio.ensure_future(self._grant.renew(timeout))
+        self._renewals.add(renewal)
+        renewal.add_done_callback(partial(self._end_renewal, sent_at))
+
+    def _end_renewal(self, sent_at: float, renewal: asyncio.Future[Duration | None]) -> None:
+        self._renewals.discard(renewal)
+        if renewal.cancelled():
+            return
+        if isinstance(error := renewal.exception(), HedgerowError):
             if error.code == "claim_lost":
                 self.lose(error._why or error.message)
             self._expiry_reason = f"{_NOT_RENEWED}: {error.message}"
             return  # the next tick sends another renewal
+        lease = renewal.result()
         self._expiry_reason = _NOT_RENEWED
         if lease is None or self._has_expired():
             return

@@ -24,6 +24,7 @@ from .cancel_wait import CANCELED_OPEN, cancel_wait
 from .claim import Claim, Grant
 from .claim_wait import ClaimWait
 from .grant_requests import RESPONSE_TIMEOUT, GrantRequests, LockRequests, PermitRequests
+from .renewal_sender import RenewalSender
 
 DEFAULT_LEASE = 10
 """Seconds. All users of a lock must give the same lease, so all clients have this default."""
@@ -52,6 +53,7 @@ class Claims:
         self._stopped = Signal()
         self._held: dict[Claim, str | None] = {}
         """Each claim with the name of its lock, or None for a permit."""
+        self._sender = RenewalSender(calls, self._held.__len__)
         self._cleanups: set[asyncio.Task[None]] = set()
         """Releases that continue after their caller is canceled."""
         self._canceled: list[str] = []
@@ -61,10 +63,11 @@ class Claims:
         self._hold_support = HoldSupport()
 
     async def lock(self, name: str, lease: Seconds, label: str | None, timeout: Seconds | None) -> Claim:
-        return await self._acquire(LockRequests(self._calls, name, lease, label), timeout)
+        return await self._acquire(LockRequests(self._calls, self._sender, name, lease, label), timeout)
 
     async def permit(self, name: str, limit: int, owner: str | None, timeout: Seconds | None) -> Claim:
-        return await self._acquire(PermitRequests(self._calls, self._hold_support, name, limit, owner), timeout)
+        requests = PermitRequests(self._calls, self._sender, self._hold_support, name, limit, owner)
+        return await self._acquire(requests, timeout)
 
     async def release(self, claim: Claim) -> None:
         try:

@@ -13,6 +13,7 @@ from .._transport.calls import MAX_DURATION, Calls
 from .._transport.service import Service
 from .._worker_name import worker_name
 from .claim import Grant
+from .renewal_sender import RenewalSender
 
 RESPONSE_TIMEOUT = 5
 """Seconds after the end of the wait within which a node must respond. It may have to find a new leader first."""
@@ -23,12 +24,13 @@ def lease_ms_of(lease: Seconds) -> int:
 
 
 class LockRequests:
-    def __init__(self, calls: Calls, name: str, lease: Seconds, label: str | None) -> None:
+    def __init__(self, calls: Calls, renewals: RenewalSender, name: str, lease: Seconds, label: str | None) -> None:
         label = worker_name() if label is None else label
         check_text(name=name, label=label)
         self.what = f"lock {name!r}"
         self.fence_name: str | None = name
         self._calls = calls
+        self._renewals = renewals
         self._name = name
         self._label = label
         self._lease_ms = lease_ms_of(lease)
@@ -48,26 +50,27 @@ class LockRequests:
         granted = await calls.attempt(Service.acquire_lock, request, _attempt_timeout(calls, wait))
         renewal = pb.AcquireLockRequest(name=name, lease_ms=self._lease_ms, token=granted.token)
 
-        async def renew(timeout: float) -> Duration | None:
-            return (await calls.call(Service.acquire_lock, renewal, "read", timeout)).lease
-
         async def release(timeout: float) -> None:
             request = pb.ReleaseLockRequest(name=name, token=granted.token)
             await calls.call(Service.release_lock, request, "idempotent", timeout)
 
-        return Grant(granted.token, granted.lease, renew, release)
+        renew = partial(self._renewals.renew, renewal)
+        return Grant(granted.token, granted.lease, renew, release, is_one_of_many=self._renewals.has_many_claims)
 
 
 class PermitRequests:
     """Without an `owner` each permit gets a new one, since each thread or task needs its own permit."""
 
-    def __init__(self, calls: Calls, hold_support: HoldSupport, name: str, limit: int, owner: str | None) -> None:
+    def __init__(
+        self, calls: Calls, renewals: RenewalSender, hold_support: HoldSupport, name: str, limit: int, owner: str | None
+    ) -> None:
         check_text(name=name, owner="-" if owner is None else owner)
         check_count(1, limit=limit)
         self.what = f"semaphore {name!r} of {limit}"
         self.fence_name: str | None = None
         """A permit is no fence."""
         self._calls = calls
+        self._renewals = renewals
         self._hold_support = hold_support
         self._name = name
         self._limit = limit
@@ -93,11 +96,9 @@ class PermitRequests:
         )
         granted = await calls.attempt(Service.acquire_semaphore, request, _attempt_timeout(calls, wait))
         renewal = pb.AcquireSemaphoreRequest(name=name, limit=limit, owner=owner, hold=hold, wait=Duration())
-
-        async def renew(timeout: float) -> Duration | None:
-            return (await calls.call(Service.acquire_semaphore, renewal, "read", timeout)).lease
-
-        return Grant(owner, granted.lease, renew, partial(self.release, hold))
+        renew = partial(self._renewals.renew, renewal)
+        release = partial(self.release, hold)
+        return Grant(owner, granted.lease, renew, release, is_one_of_many=self._renewals.has_many_claims)
 
     async def release(self, hold: str, timeout: float) -> None:
         """Needs no response of the acquisition, unlike the release of a lock."""

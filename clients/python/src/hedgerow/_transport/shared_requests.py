@@ -30,21 +30,19 @@ class _Route(NamedTuple):
     is_shareable: Callable[[Any], object] | None = None
 
 
-# Only a renewal has no wait id.
 _ROUTES: dict[type, _Route] = {
     pb.GetRequest: _Route("BatchReads", "Get", pb.GetResponse, lambda get: get.limit in (0, 1) and not get.page_token),
     pb.PutRequest: _Route("BatchWrites", "Put", pb.PutResponse),
     pb.TransactRequest: _Route("BatchWrites", "Transact", pb.TransactResponse),
     pb.DeleteRequest: _Route("BatchWrites", "Delete", pb.DeleteResponse, lambda delete: not delete.prefix),
     pb.PurgeRequest: _Route("BatchWrites", "Purge", pb.PurgeResponse, lambda purge: not purge.prefix),
-    pb.AcquireLockRequest: _Route("BatchClaims", "AcquireLock", pb.AcquireLockResponse, lambda lock: lock.wait_id),
+    pb.AcquireLockRequest: _Route("BatchClaims", "AcquireLock", pb.AcquireLockResponse),
     pb.ReleaseLockRequest: _Route("BatchClaims", "ReleaseLock", pb.ReleaseLockResponse),
-    pb.AcquireSemaphoreRequest: _Route(
-        "BatchClaims", "AcquireSemaphore", pb.AcquireSemaphoreResponse, lambda permit: permit.wait_id
-    ),
+    pb.AcquireSemaphoreRequest: _Route("BatchClaims", "AcquireSemaphore", pb.AcquireSemaphoreResponse),
     pb.ReleaseSemaphoreRequest: _Route("BatchClaims", "ReleaseSemaphore", pb.ReleaseSemaphoreResponse),
 }
-_ACQUISITIONS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest)
+_CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest)
+"""Each acquires a claim, or without a wait id renews one."""
 
 
 class SharedRequests:
@@ -54,6 +52,7 @@ class SharedRequests:
         self.loop = loop
         self._address = service.address
         self._queues = {name: CallQueue(service, name, loop) for name in ("BatchReads", "BatchWrites", "BatchClaims")}
+        self._queues["renewals"] = CallQueue(service, "BatchClaims", loop)  # no acquisition may delay them
         self._acquisitions: dict[str, QueuedCall] = {}
         """Acquisitions in a queue or batch, by wait id, until they are withdrawn."""
 
@@ -67,8 +66,9 @@ class SharedRequests:
         """Makes one attempt on the loop. `send_alone` sends the request as its own method, with a timeout."""
         if (route := _route_of(request)) is None:
             return await send_alone(timeout)
-        queue = self._queues[route.batch_method]
-        is_acquisition = isinstance(request, _ACQUISITIONS)
+        is_claim = isinstance(request, _CLAIM_REQUESTS)
+        is_acquisition = is_claim and bool(request.wait_id)
+        queue = self._queues["renewals" if is_claim and not is_acquisition else route.batch_method]
         may_wait = is_acquisition and request.wait != _NO_WAIT
         if not queue.must_queue(may_wait):
             queue.begin_request(send_alone, may_wait)

@@ -175,3 +175,19 @@ testProgram(PAGE, "inbox", "continues at another relay, and resets a lost id", a
   for (const { source } of [browser, returning]) source.close();
   await untilItems(node, 0);
 });
+
+testProgram(PAGE, "settings", "a setting saved at one pod reaches another's page", async (page) => {
+  await (await page.node()).put("settings/theme", "light");
+  const [one, other] = await Promise.all([startRelay(page), startRelay(page)]);
+  expect(await (await fetch(one.url)).text()).toContain('new EventSource("/events")');
+  const browser = new Browser(`${other.url}/events`);
+  await browser.untilCount(1);
+  const save = (body: string) => fetch(`${one.url}/settings?key=theme`, { method: "PUT", body });
+  expect((await save(LINES)).status).toBe(204);
+  await browser.untilCount(2);
+  await page.run({ name: "change a setting" });
+  await browser.untilCount(3);
+  expect<unknown>(browser.events).toEqual(
+    ["light", LINES, "dark"].map((value) => ({ "settings/theme": value })),
+  );
+});

@@ -1,8 +1,8 @@
 // Tests a year of billing without a node, a payment service or a database. Run it with `bun test`.
 import { expect, spyOn, test } from "bun:test";
 import { offlineActor } from "hedgerow-client/testing";
-import { backend } from "./backend.ts";
-import { Subscription } from "./subscription.ts";
+import { backend } from "./backend";
+import { Subscription } from "./subscription";
 
 test("twelve renewals with one declined card", async () => {
   const results = new Map<string, boolean>();

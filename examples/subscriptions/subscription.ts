@@ -1,6 +1,6 @@
 // The actor of subscription.py in TypeScript. main.ts serves it.
 import { actor, HedgerowError, method, Rejected } from "hedgerow-client";
-import { backend } from "./backend.ts";
+import { backend } from "./backend";
 
 const DAY_MS = 86_400_000;
 const MONTH_MS = 30 * DAY_MS;

@@ -37,6 +37,8 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const LOCK_WAIT_MS = 1_000;
 /** Milliseconds within which a process must begin a requested run. */
 const BEGIN_WITHIN_MS = 5_000;
+/** Milliseconds after which a deletion asks the members again. The end of a client's wait may arrive after its deletion. */
+const ASK_AGAIN_MS = 200;
 /** Back-off between reads of the state, in milliseconds. */
 const POLL_MS = { first: 10, longest: 500 };
 
@@ -107,7 +109,7 @@ export class ScheduleAdmin {
     const { signal, what } = operation;
     if (!(await this.#exists(name, { signal }))) throw unknownScheduleError(name);
     const legacyHolder = await this.#legacyHolder(name, { signal });
-    const declarers = legacyHolder === null ? await peers.declarers(name, signal) : [legacyHolder];
+    const declarers = legacyHolder === null ? await this.#declarers(name, signal) : [legacyHolder];
     if (declarers.length > 0) {
       const problem = `${what} is still declared at ${declarers.join(", ")}`;
       throw new HedgerowError("taken", `${problem}: remove it from the programs, or end them`);
@@ -164,6 +166,13 @@ export class ScheduleAdmin {
     const { runtime, stopping } = this.options;
     const what = `schedule ${JSON.stringify(name)}`;
     return new Operation(runtime.clock, what, call, DEFAULT_TIMEOUT_MS, stopping);
+  }
+
+  async #declarers(name: string, signal: AbortSignal): Promise<string[]> {
+    const { runtime, peers } = this.options;
+    if ((await peers.declarers(name, signal)).length === 0) return [];
+    await sleep(runtime.clock, ASK_AGAIN_MS, signal);
+    return await peers.declarers(name, signal);
   }
 
   async #exists(name: string, call: CallOptions): Promise<boolean> {

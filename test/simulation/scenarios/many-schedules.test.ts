@@ -109,6 +109,18 @@ test("a schedule in a wait for many cannot be deleted, and runs by hand", () => 
   expect(story.value(started).leased?.run.manual).toBe(true);
 });
 
+test("a deletion succeeds if the end of a client's wait arrives just after it", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const { admin } = story.follower().core.schedules;
+  const end = new AbortController();
+  const waiting = a.awaitDue([requestFor("job")], 20_000, { signal: end.signal }).catch(() => []);
+  story.pass(1_000);
+  story.anyNode.machine.schedule(100, () => end.abort());
+  story.value(admin.delete("job"));
+  expect([story.value(waiting), story.value(admin.list())]).toEqual([[], []]);
+});
+
 test.each([0, 1])(
   "after a lost response, node %d gives the attempt again, but only for its acquisition id",
   (index) => {

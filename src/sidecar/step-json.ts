@@ -1,4 +1,4 @@
-// A step as the JSON of `--on-key`. docs/guide/sidecar.md has both forms.
+// A step as the JSON of `--on-key`. docs/reference/callbacks.md has its fields.
 import type {
   AlarmChange,
   NamedAlarmChange,

@@ -230,8 +230,8 @@ describeUnless(missingPrograms("envoy"), "behind an Envoy gateway", () => {
     expect(await forwards(own.pods)).toBe(0);
   });
 
-  test("with the hash policies of guide/routing.md, keys of all sources reach their owners without forwarding", async () => {
-    const page = await Bun.file(join(import.meta.dir, "../../docs/guide/routing.md")).text();
+  test("with the hash policies of reference/router.md, keys of all sources reach their owners without forwarding", async () => {
+    const page = await Bun.file(join(import.meta.dir, "../../docs/reference/router.md")).text();
     const [, sources = "", policy = ""] =
       /```yaml\n# --route-key '(.*?)'\n(.*?)```/s.exec(page) ?? [];
     const { hash_policy: hashPolicy } = Bun.YAML.parse(policy) as { hash_policy: unknown };

@@ -4,7 +4,7 @@ import type { InputEntry } from "./input-format.ts";
 import { jsonFields, type JsonReader } from "./json-reader.ts";
 import type { SpooledKey } from "./key-spool.ts";
 
-// Hedgerow's own format, which docs/guide/moving-data.md defines. Every later release must read version 1.
+// Hedgerow's own format, which docs/reference/export.md defines. Every later release must read version 1.
 
 const FORMAT = "hedgerow-keys";
 const VERSION = 1;

@@ -174,9 +174,9 @@ describeWithPostgres("moving data", () => {
   );
 });
 
-test("the guide's file is imported, and its old session has expired", async () => {
+test("the reference's file is imported, and its old session has expired", async () => {
   const { run } = await startTransferCluster();
-  expect((await run(["import"], blockWith(PAGE, "hedgerow-keys"))).stdout).toBe(
-    "2 keys: 1 created, 1 expired\n",
-  );
+  expect(
+    (await run(["import"], blockWith("docs/reference/export.md", "hedgerow-keys"))).stdout,
+  ).toBe("2 keys: 1 created, 1 expired\n");
 });

@@ -52,3 +52,19 @@ testProgram(PAGE, "in a shell", "runs the script, and ends at SIGTERM", async (p
   program.child.kill("SIGTERM");
   expect([await program.ended(), program.stdout]).toEqual([0, "done\n"]);
 });
+
+testProgram(PAGE, "billing", "the job waits for the lock, and then writes", async (page) => {
+  const node = await page.node();
+  const held = await node.lock("invoices").acquire();
+  const program = await page.start();
+  await until("the schedule", async () => (await node.schedules()).length === 1);
+  await node.runSchedule("billing");
+  await until("the job waits", async () =>
+    /^hedgerow_claims_awaited\S+ 1$/m.test(await node.metrics()),
+  );
+  expect(await node.getEntry("closed-day")).toBeUndefined();
+  await held.release();
+  await until("the run is ok", async () => (await node.runs("billing"))[0]?.outcome === "ok");
+  expect((await node.getEntry("closed-day"))?.value).toMatch(/^\d{4}-\d\d-\d\d$/);
+  await page.stop(program);
+});

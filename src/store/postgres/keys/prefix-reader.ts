@@ -53,18 +53,21 @@ export class PrefixReader {
     options: CallOptions,
   ): Promise<ChangePage> {
     const later = `FROM ${this.tables.log} WHERE ${VERSION_ROWS} AND timestamp > $2::bigint`;
-    // A window's frame has all rows of the current timestamp. The statement returns at least one row.
-    const text = `WITH ends AS MATERIALIZED (SELECT last, least(last,
-        (SELECT timestamp ${later} ORDER BY timestamp OFFSET (SELECT $3::bigint + ${MAX_SKIPPED}) LIMIT 1)) AS scanned
-        FROM (SELECT ${this.#end} AS last OFFSET 0) AS found)
-      SELECT last, scanned, key, id, leader, timestamp, fits, CASE WHEN fits THEN value END AS value
+    // A window's frame has all rows of the current timestamp. The statement returns at least one row. A full page ends
+    // the scan early, and needs no `scanned`: a reader that is behind would otherwise read MAX_SKIPPED rows for each page.
+    const text = `WITH ends AS MATERIALIZED (SELECT ${this.#end} AS last)
+      SELECT last, CASE WHEN count(*) OVER () <= $3::bigint THEN least(last,
+          (SELECT timestamp ${later} ORDER BY timestamp OFFSET (SELECT $3::bigint + ${MAX_SKIPPED}) LIMIT 1)) END AS scanned,
+        key, id, leader, timestamp, fits, CASE WHEN fits THEN value END AS value
       FROM ends LEFT JOIN LATERAL (SELECT *, rank() OVER earlier = 1
           OR count(*) OVER earlier <= $3::bigint AND sum(${ENTRY_BYTES}) OVER earlier <= $4::bigint AS fits
-        FROM (SELECT key, id, value, leader, timestamp ${later} AND timestamp <= scanned AND ${matches(prefix, "$1::text")}
+        FROM (SELECT * FROM (SELECT key, id, value, leader, timestamp ${later} AND timestamp <= last
+              ORDER BY timestamp FETCH FIRST (SELECT $3::bigint + ${MAX_SKIPPED + 1}) ROWS WITH TIES) AS near
+            WHERE ${matches(prefix, "$1::text")}
           ORDER BY timestamp FETCH FIRST (SELECT $3::bigint + 1) ROWS WITH TIES) AS v
         WINDOW earlier AS (ORDER BY timestamp)) AS page ON true
       ORDER BY timestamp, id, key COLLATE "C"`;
-    type Row = Version & { last: string; scanned: string };
+    type Row = Version & { last: string; scanned: string | null };
     const values = [prefix, after, count, wholeBytes(bytes)];
     const rows = await this.lane.read<Row>("read changes", options, text, values);
     const { last, scanned } = rows[0] as Row;

@@ -32,6 +32,7 @@ async function callAll({ log }: FullStore, key: string, id: string): Promise<voi
   if (!(await log.abilities()).hasTableOrder) return;
   await log.newest(key, VERSIONS / 2, null, { count: PAGE, bytes: 1e6 });
   await log.changes(key, await log.end(), { count: PAGE, bytes: 1e6 });
+  await log.changes(key, 10, { count: PAGE / 10, bytes: 1e6 }); // a reader that is far behind
 }
 
 const addKeys = `INSERT INTO q5_log SELECT md5(n::text)::uuid, '1', 1, n, 'v', '' FROM generate_series(1, ${KEYS}) AS n`;

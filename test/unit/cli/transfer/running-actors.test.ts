@@ -148,3 +148,15 @@ test("the ids of a deleted actor are named when it returns, also by the rerun of
   broken.mockRestore();
   expect((await run(["import"], input)).stderr).toStartWith('"subs/1" keeps the ids');
 });
+
+test("an id of an interrupted import is named as stored if a call has created its actor since", async () => {
+  const { node, run } = await startSubscriptions();
+  const input = exportOf([state("subs/1"), { key: "__calls/subs/1/paid", value: "{}" }]);
+  const broken = beforeTransactions(node, /"subs\/1"/, () => node.put("__hedgerow/x", ""));
+  expect((await run(["import"], input)).stderr).toContain("incomplete");
+  broken.mockRestore();
+  await node.sendToOwner("subs/1", "pay");
+  expect((await run(["import"], input)).stderr).toStartWith(
+    '"__calls/subs/1/paid" was imported before its key got another state, so a retry of that call has no effect',
+  );
+});

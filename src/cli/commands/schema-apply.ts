@@ -1,6 +1,6 @@
 import { adapterFor, shownStore } from "../../store/open.ts";
 import { command } from "../command.ts";
-import { interruptible } from "../exit.ts";
+import { interruptedError, interruptible } from "../exit.ts";
 import { JSON_FLAG, SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 import { printJson, warningLogger } from "../output.ts";
 import { givenStore, STORE_FLAG } from "./schema-print.ts";
@@ -37,7 +37,12 @@ export default command({
     const waiting = `waiting for ${shownStore(store)}: a large table or another open transaction can delay this until --timeout\n`;
     const timer = runtime.clock.schedule(SILENT_MS, () => stderr.write(waiting));
     closing.defer(() => timer.cancel());
-    const added = (await schema?.apply(store, options, { timeoutMs: timeout, signal: stop })) ?? [];
+    const applying = schema?.apply(store, options, { timeoutMs: timeout, signal: stop });
+    const added =
+      (await applying?.catch((error: unknown) => {
+        // The command is safe to run again, even if the outcome of its last statement is unknown.
+        throw stop.aborted ? interruptedError(error) : error;
+      })) ?? [];
     if (json) return printJson(stdout, added);
     if (schema === null) {
       stdout.write(`${name} creates its tables itself: there is nothing to apply\n`);

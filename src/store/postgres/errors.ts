@@ -255,6 +255,9 @@ function problemOf(error: unknown): string {
   if (UNKNOWN_AUTHORITY.test(code)) {
     return `has a certificate of an unknown authority (${code}): check the address, and give its authority as sslrootcert`;
   }
+  if (code.includes("CHANNEL_BINDING")) {
+    return `does not bind the login to the connection (${code}, ${message}): use a SCRAM login over TLS, or remove channel_binding`;
+  }
   return REFUSED.test(code)
     ? `rejects the requested TLS or login (${code}, ${message}): check sslmode and sslrootcert`
     : `cannot be reached (${code}): check address, port and network`;

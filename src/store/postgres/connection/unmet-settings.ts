@@ -34,7 +34,10 @@ const VARIABLES: Readonly<Record<string, IgnoredVariable>> = {
   PGSSLMAXPROTOCOLVERSION: { parameter: "ssl_max_protocol_version", onlyFor: "tls" },
   PGSSLCERTMODE: { parameter: "sslcertmode", onlyFor: "tls" },
   PGSSLSNI: { parameter: "sslsni", onlyFor: "tls" },
-  PGREQUIREAUTH: { parameter: "require_auth", instead: "give channel_binding=require" },
+  PGREQUIREAUTH: {
+    parameter: "require_auth",
+    instead: "give channel_binding=require if the login uses SCRAM over TLS",
+  },
   PGREQUIREPEER: { parameter: "requirepeer", onlyFor: "socket" },
   PGGSSENCMODE: { parameter: "gssencmode", instead: VERIFY },
   PGTARGETSESSIONATTRS: { parameter: "target_session_attrs" },

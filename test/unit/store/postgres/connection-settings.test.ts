@@ -93,7 +93,7 @@ const NAMES: Row[] = [
 
 const LOGINS: Row[] = [
   ["user=scram password=secret channel_binding=require", "tls"],
-  ["user=clear password=secret channel_binding=require", "refused", refuses("BINDING")],
+  ["user=clear password=secret channel_binding=require", "refused", refuses("use a SCRAM login")],
   ["user=clear password=secret PGCHANNELBINDING=require", "refused", refuses("BINDING")],
   [`user=scram password=secret channel_binding=require ${NO_TLS}`, "refused", refuses("BINDING")],
   ["user=certified sslcert=@/client.crt sslkey=@/client.key", "tls"],

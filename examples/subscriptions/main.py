@@ -7,13 +7,14 @@ import os
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
-from fastapi import FastAPI, HTTPException, Request
+from fastapi import FastAPI, HTTPException, Request, Response
 from pydantic import BaseModel
 from subscription import Subscription
 
 import hedgerow
 
 SERVER = os.environ.get("HEDGEROW_SERVER", "http://127.0.0.1:9090")
+TOKEN = os.environ.get("HEDGEROW_TOKEN")  # `hedgerow dev` needs no token
 
 
 class Checkout(BaseModel):
@@ -24,11 +25,16 @@ class Checkout(BaseModel):
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncGenerator[dict[str, hedgerow.AsyncCluster]]:
-    async with hedgerow.attach_async(SERVER, actors=[Subscription], background=True) as cluster:
+    async with hedgerow.attach_async(SERVER, token=TOKEN, actors=[Subscription], background=True) as cluster:
         yield {"cluster": cluster}
 
 
 app = FastAPI(lifespan=lifespan)
+
+
+@app.get("/ready")
+async def ready(request: Request) -> Response:
+    return Response(status_code=200 if request.state.cluster.is_ready else 503)
 
 
 @app.post("/webhooks/checkout")

@@ -2,6 +2,10 @@
 import { attach } from "hedgerow-client";
 import { Subscription } from "./subscription";
 
-const { HEDGEROW_SERVER = "http://127.0.0.1:9090" } = process.env;
+const { HEDGEROW_SERVER = "http://127.0.0.1:9090", HEDGEROW_TOKEN } = process.env;
 
-await attach(HEDGEROW_SERVER, { actors: [Subscription], closeOnSignal: true });
+await attach(HEDGEROW_SERVER, {
+  token: HEDGEROW_TOKEN,
+  actors: [Subscription],
+  closeOnSignal: true,
+});

@@ -8,7 +8,7 @@ import backend
 
 import hedgerow
 
-Step = hedgerow.Step[asyncio.Event]
+Step = hedgerow.Step[asyncio.Event]  # the type of a step with asyncio
 DAY = timedelta(days=1)
 MONTH = 30 * DAY
 

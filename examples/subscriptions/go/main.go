@@ -41,7 +41,10 @@ func main() {
 		log.Fatal(err)
 	}
 	server := cmp.Or(os.Getenv("HEDGEROW_SERVER"), "http://127.0.0.1:9090")
-	node, err := hedgerow.Attach(ctx, server, hedgerow.AttachConfig{Actors: hedgerow.Actors{Handlers}})
+	node, err := hedgerow.Attach(ctx, server, hedgerow.AttachConfig{
+		Config: hedgerow.Config{Token: os.Getenv("HEDGEROW_TOKEN")},
+		Actors: hedgerow.Actors{Handlers},
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -75,14 +75,18 @@ async function startService(language: Language, editPython = (source: string) =>
   atEnd(() => database[Symbol.asyncDispose]());
   await database.sql(await Bun.file(join(folder, "schema.sql")).text());
   const { bank, chargesUrl } = startBank();
-  const { url } = await serve(folder, ["--state-prefix", PREFIX]);
+  // As in the manifests, the node needs a token.
+  const token = crypto.randomUUID();
+  await Bun.write(join(folder, "tokens"), `rw ${token}\n`);
+  const { url } = await serve(folder, ["--state-prefix", PREFIX, "--client-token-file", "tokens"]);
   const env = {
     HEDGEROW_SERVER: url,
+    HEDGEROW_TOKEN: token,
     CHARGES_URL: chargesUrl,
     DATABASE_URL: `${database.url}?sslmode=disable`,
   };
   const program = startProcess([], folder, env, command);
-  const cluster = connect(url, { timeoutMs: WAIT_MS });
+  const cluster = connect(url, { token, timeoutMs: WAIT_MS });
   atEnd(() => cluster.close());
 
   const read = async (key: string) => JSON.parse((await cluster.getEntry(key))?.value ?? "{}");
@@ -249,7 +253,8 @@ describe.each([...LANGUAGES])("%s", (language) => {
 test("in FastAPI, a repeated webhook succeeds again, and the route lists the actors", async () => {
   const { port, waitFor } = await startService("Python");
   const list = () => fetch(`http://127.0.0.1:${port}/subscriptions`);
-  await waitFor("the service listens", () => list().catch(() => null));
+  const probe = () => fetch(`http://127.0.0.1:${port}/ready`).catch(() => null);
+  await waitFor("the service is ready", async () => (await probe())?.ok);
   const statuses: number[] = [];
   for (const event of [
     { id: "1", customer: "ann" },

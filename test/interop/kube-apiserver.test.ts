@@ -117,7 +117,7 @@ describe("kube-apiserver", () => {
   });
 
   test("the manual's headless Service is accepted", async () => {
-    expect(await problemsOf(blockWith(PAGE, "clusterIP: None"))).toBe("");
+    expect(await problemsOf(blockWith("docs/operate/kubernetes.md", "clusterIP: None"))).toBe("");
   });
 
   test.each([

@@ -113,8 +113,8 @@ test("Envoy accepts the arguments of the gateway's pod, with the files of its Co
   expect((await validate()).exitCode).toBe(0);
 });
 
-test("the headless Service of docs/operate/deploy.md is valid", async () => {
-  expect(await problemsOf(blockWith("docs/operate/deploy.md", "clusterIP: None"))).toBe("");
+test("the headless Service of docs/operate/kubernetes.md is valid", async () => {
+  expect(await problemsOf(blockWith("docs/operate/kubernetes.md", "clusterIP: None"))).toBe("");
 });
 
 test.each(["service-monitor", "prometheus-rule"])(

@@ -161,7 +161,7 @@ export function portReference({ mode }: ManifestConfig, name: keyof typeof PORTS
 function storeProblem(store: string): string | null {
   if (store === STORE_TO_EDIT) return null;
   if (store === NO_STORE) {
-    return "this manifest is of pods that share a database: docs/operate/deploy.md has what pods without one need";
+    return "this manifest is of pods that share a database: docs/operate/kubernetes.md has what pods without one need";
   }
   const adapter = findAdapter(store);
   return adapter === undefined || adapter.isLocal

@@ -537,7 +537,7 @@ describe("the container", () => {
 });
 
 test.each([
-  [["--store", "none"], "docs/operate/deploy.md has what pods without one need"],
+  [["--store", "none"], "docs/operate/kubernetes.md has what pods without one need"],
   [["--store", "sqlite:./x.db"], "pods share no file: give postgres://"],
   [["--store", "spanner:projects/p/instances/I/databases/dd"], 'instance "I": use 2 to 64'],
   [["--store-secret", "Two"], "give the name of a Secret"],

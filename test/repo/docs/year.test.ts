@@ -1,4 +1,4 @@
-// The billing example's own tests of a year, which docs/guide/testing.md shows, in each language's test runner.
+// The billing example's own tests of a year, which docs/guide/billing.md shows, in each language's test runner.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -177,7 +177,7 @@ const STATE_TRIAL = inFolder(
 );
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
-const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor}.test.ts";
+const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-history}.test.ts";
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");

@@ -64,7 +64,6 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "keys/read/cursor.ts": "cursors.test.ts",
   "keys/expiry/due-rows.ts": "rows-due.test.ts",
   "keys/read/page.ts": "client-api.test.ts",
-  "keys/state-prefixes/history-setting.ts": "rows-state-prefixes.test.ts",
   "keys/state-prefixes/prefix-setting.ts": "rows-state-prefixes.test.ts",
   "keys/watch/key-watch.ts": "cursors.test.ts",
   "node/node-store.ts": "decodes what the former program of this process left in its environment",

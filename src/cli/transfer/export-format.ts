@@ -1,5 +1,6 @@
 import { parseTtl } from "../../api/checks/keys.ts";
 import { usageError } from "../../errors.ts";
+import { type HistoryTimes, historyTimesOf } from "../../keys/state-prefixes/history-setting.ts";
 import type { InputEntry } from "./input-format.ts";
 import { jsonFields, type JsonReader } from "./json-reader.ts";
 import type { SpooledKey } from "./key-spool.ts";
@@ -14,9 +15,10 @@ const RFC_3339 = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
 export const MIN_TTL_MS = 1_000;
 
 /** The first line. `exportedAt` is in milliseconds since the epoch. */
-export function exportHeader(exportedAt: number): string {
+export function exportHeader(exportedAt: number, times: HistoryTimes = new Map()): string {
   const time = new Date(exportedAt).toISOString();
-  return `${JSON.stringify({ format: FORMAT, version: VERSION, time })}\n`;
+  const keepHistoryMs = times.size === 0 ? undefined : Object.fromEntries(times);
+  return `${JSON.stringify({ format: FORMAT, version: VERSION, time, keepHistoryMs })}\n`;
 }
 
 export function exportLine({ key, value, ttlMs }: SpooledKey): string {
@@ -43,8 +45,10 @@ export async function* readExport(
   reader: JsonReader,
   header: unknown,
   readNext: () => Promise<unknown>,
+  onHistoryTimes: (times: HistoryTimes) => void,
 ): AsyncGenerator<InputEntry> {
   const exportedAt = timeOfHeader(reader, header);
+  onHistoryTimes(historyTimesOfHeader(reader, header));
   for (let count = 0; ; count++) {
     const lastLine = reader.line;
     const value = await readNext();
@@ -72,6 +76,14 @@ function timeOfHeader(reader: JsonReader, header: unknown): number {
   if (version !== VERSION || Number.isNaN(exportedAt))
     throw reader.lineError('needs "version": 1, and a "time" as in RFC 3339');
   return exportedAt;
+}
+
+function historyTimesOfHeader(reader: JsonReader, header: unknown): HistoryTimes {
+  const times = historyTimesOf(jsonFields(header).keepHistoryMs ?? {});
+  if (times !== null) return times;
+  throw reader.lineError(
+    'needs milliseconds by prefix as "keepHistoryMs", from those of a minute to those of 3650 days',
+  );
 }
 
 function entryOf(

@@ -12,6 +12,7 @@ import { createWhole } from "../create-whole.ts";
 import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
 import { gzipChunks } from "./gzip-chunks.ts";
+import { readExportedTimes } from "./history-times.ts";
 import { KeySpool } from "./key-spool.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
@@ -54,7 +55,7 @@ export default command({
 
     // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
-      const exportedAt = await withBulkClient(context, config, async (client) => {
+      const header = await withBulkClient(context, config, async (client) => {
         const now = await readClusterClock(client, context.runtime.clock);
         const time = now();
         const read = { context, client, timeoutMs: config.timeout };
@@ -64,10 +65,10 @@ export default command({
           isPrefixOfKey ||= mayBePrefix && entries.some(({ key }) => key.startsWith(file));
           progress.update("read", spool.count);
         }
-        return time;
+        return exportHeader(time, await readExportedTimes(client, config.prefix));
       }).catch(explainReadError);
       progress.erase();
-      yield* exportChunks(context, spool, exportedAt);
+      yield* exportChunks(context, spool, header);
     }
 
     if (file === "-") for await (const chunk of chunks()) await context.stdout.writeBytes(chunk);
@@ -133,9 +134,9 @@ function remainingMs({ ttl, timestamp }: Entry, { time, readAt }: EntryTimes): n
 function* exportChunks(
   { stop }: CliContext,
   spool: KeySpool,
-  exportedAt: number,
+  header: string,
 ): Generator<Uint8Array> {
-  yield Buffer.from(exportHeader(exportedAt));
+  yield Buffer.from(header);
   for (const batch of spool.batches(CHUNK_KEYS, CHUNK_BYTES)) {
     yield Buffer.from(batch.map(exportLine).join(""));
     if (stop.aborted) throw stoppedError();

@@ -4,6 +4,7 @@ import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { importHistoryTimes } from "./history-times.ts";
 import { ImportJournal } from "./import-journal.ts";
 import { KeyImporter } from "./key-importer.ts";
 import { KeySpool } from "./key-spool.ts";
@@ -48,7 +49,7 @@ export default command({
     const { dryRun, replace, skipInvalid, leaseTtl } = config;
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
-    const { invalid, id } = await readInput(context, {
+    const { invalid, id, historyTimes } = await readInput(context, {
       file,
       leaseTtlMs: leaseTtl,
       spool,
@@ -63,6 +64,7 @@ export default command({
       const prefixes = await readStatePrefixes(client);
       const warning = silentAlarmsWarning(prefixes, spool);
       if (warning !== null) await progress.remark(warning);
+      await importHistoryTimes({ client, progress, dryRun }, historyTimes);
       using journal = new ImportJournal(client, id, replace);
       const alarmRoots = ALARM_ROOTS.filter((root) => spool.hasPrefix(root));
       const actorPrefixes = [...ALARM_ROOTS, ...(prefixes ?? [])];

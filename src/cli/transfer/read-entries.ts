@@ -1,4 +1,5 @@
 import { usageError } from "../../errors.ts";
+import type { HistoryTimes } from "../../keys/state-prefixes/history-setting.ts";
 import { readConsulEntries } from "./consul-format.ts";
 import { ETCD_START, isEtcdEntry, readEtcdEntries, readEtcdResponse } from "./etcd-format.ts";
 import { FORMATS_FIX, isExportHeader, readExport } from "./export-format.ts";
@@ -12,15 +13,22 @@ const INDENTED_START = /^\{\s*\n/;
 
 type Entries = AsyncIterable<InputEntry>;
 
+interface ReadOptions {
+  /** Lifetime of etcd's keys with a lease, in milliseconds; null: such keys are invalid. */
+  readonly leaseTtlMs: number | null;
+  /** Called for each header of Hedgerow's own format. */
+  readonly onHistoryTimes: (times: HistoryTimes) => void;
+}
+
 /**
- * Yields the entries of all exports in the input, which may differ in format. `leaseTtlMs` is the lifetime of etcd's
- * keys with a lease; null: such keys are invalid. Throws `invalid_argument` if the input is damaged or incomplete.
+ * Yields the entries of all exports in the input, which may differ in format. Throws `invalid_argument` if the input is
+ * damaged or incomplete.
  */
-export async function* readEntries(reader: JsonReader, leaseTtlMs: number | null): Entries {
+export async function* readEntries(reader: JsonReader, options: ReadOptions): Entries {
   if ((await reader.peek()) === "") throw usageError(`the input is empty: ${FORMATS_FIX}`);
   let number = 0;
   while ((await reader.peek()) !== "") {
-    for await (const entries of findExports(reader, leaseTtlMs)) {
+    for await (const entries of findExports(reader, options)) {
       number++;
       for await (const entry of entries)
         yield number === 1 ? entry : { ...entry, position: `export ${number}, ${entry.position}` };
@@ -31,14 +39,14 @@ export async function* readEntries(reader: JsonReader, leaseTtlMs: number | null
 /** Yields the exports that begin at the next value. The caller must read each before it asks for the next. */
 async function* findExports(
   reader: JsonReader,
-  leaseTtlMs: number | null,
+  options: ReadOptions,
   isInArray = false,
 ): AsyncGenerator<Entries> {
   const start = await previewValue(reader);
   if (ETCD_START.test(start)) {
-    yield readEtcdResponse(reader, leaseTtlMs);
+    yield readEtcdResponse(reader, options.leaseTtlMs);
   } else if (start.startsWith("[")) {
-    yield* findExportsInArray(reader, leaseTtlMs, isInArray);
+    yield* findExportsInArray(reader, options, isInArray);
   } else if (start.startsWith("{") && !isInArray) {
     // Reading by lines is faster, and names the right line after a missing quote.
     const isIndented = INDENTED_START.test(start);
@@ -46,14 +54,14 @@ async function* findExports(
       if ((await reader.peek()) === "") return undefined;
       return isIndented ? await reader.readValue() : await reader.readLine();
     };
-    yield readExport(reader, await readNext(), readNext);
+    yield readExport(reader, await readNext(), readNext, options.onHistoryTimes);
   } else throw reader.lineError("is not the start of an export", FORMATS_FIX);
 }
 
 /** An array has the entries of one export, or whole exports, as `jq -s` writes them. */
 async function* findExportsInArray(
   reader: JsonReader,
-  leaseTtlMs: number | null,
+  options: ReadOptions,
   isInArray: boolean,
 ): AsyncGenerator<Entries> {
   const items = reader.visitItems();
@@ -65,12 +73,13 @@ async function* findExportsInArray(
   while (await hasItem()) {
     const start = await previewValue(reader);
     if (!isInArray && (start.startsWith("[") || ETCD_START.test(start))) {
-      yield* findExports(reader, leaseTtlMs, true);
+      yield* findExports(reader, options, true);
       continue;
     }
     const first = await reader.readValue();
-    if (isExportHeader(first)) yield readExport(reader, first, readNext);
-    else if (isEtcdEntry(first)) yield readEtcdEntries(reader, itemsFrom(first), leaseTtlMs);
+    if (isExportHeader(first)) yield readExport(reader, first, readNext, options.onHistoryTimes);
+    else if (isEtcdEntry(first))
+      yield readEtcdEntries(reader, itemsFrom(first), options.leaseTtlMs);
     else yield readConsulEntries(reader, itemsFrom(first));
   }
 }

@@ -1,5 +1,6 @@
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import { SCHEDULE_ROWS } from "../../keys/read/prefix-rules.ts";
+import type { HistoryTimes } from "../../keys/state-prefixes/history-setting.ts";
 import { checkValue } from "../../limits.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
 import type { CliContext } from "../context.ts";
@@ -31,6 +32,8 @@ interface InputSummary {
   readonly invalid: number;
   /** Identifies the input: by the time of its first export, which survives a correction, or else by its entries. */
   readonly id: string;
+  /** The times of history in the exports' headers. If several name a prefix, the last one counts. */
+  readonly historyTimes: HistoryTimes;
 }
 
 /**
@@ -47,7 +50,11 @@ export async function readInput(
     let invalid = 0;
     let exportedAt: number | undefined;
     let digest = "";
-    for await (const entry of readEntries(reader, leaseTtlMs)) {
+    const historyTimes = new Map<string, number>();
+    const onHistoryTimes = (times: HistoryTimes) => {
+      for (const [prefix, ms] of times) historyTimes.set(prefix, ms);
+    };
+    for await (const entry of readEntries(reader, { leaseTtlMs, onHistoryTimes })) {
       const problem = entry.problem ?? limitProblem(entry) ?? addToSpool(spool, entry);
       if (problem !== undefined) invalid++;
       exportedAt ??= entry.exportedAt;
@@ -57,7 +64,7 @@ export async function readInput(
         await progress.remark(`${entry.position}, ${quotedKey(entry.key)}: ${remark}`);
       progress.update("read", spool.count + invalid);
     }
-    return { invalid, id: `${exportedAt ?? digest}` };
+    return { invalid, id: `${exportedAt ?? digest}`, historyTimes };
   } finally {
     await chunks.return(undefined); // an open stdin would keep the process running
   }

@@ -1,5 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { exceeds, MAX_NAME_BYTES } from "../../limits.ts";
+import { parseJsonObject } from "../../portable/faithful-json.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 
 // The times for which state prefixes keep their history are one setting: a JSON object of milliseconds by prefix. It is
@@ -30,25 +31,19 @@ export function formatHistorySetting(times: HistoryTimes): string {
 
 /** `text` is null if no time was ever set. Throws `store_failed` for a row that was edited by hand. */
 export function parseHistorySetting(text: string | null): HistoryTimes {
-  const entries = tryParseEntries(text ?? "{}");
-  if (entries?.every((entry): entry is [string, number] => isHistoryMs(entry[1])))
-    return new Map(entries);
+  const times = historyTimesOf(parseJsonObject(text ?? "{}"));
+  if (times !== null) return times;
   const problem = "the stored times of the states' history are no JSON object of milliseconds";
   const fix = "correct the lock table's row that has state-history/ in its name";
   throw new HedgerowError("store_failed", `${problem}: ${fix}`);
 }
 
-function isHistoryMs(value: unknown): boolean {
-  return typeof value === "number" && value >= MIN_KEEP_MS && value <= MAX_HISTORY_MS;
+/** The times in parsed JSON; null unless that is an object of valid milliseconds. */
+export function historyTimesOf(json: unknown): HistoryTimes | null {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) return null;
+  return Object.values(json).every(isHistoryMs) ? new Map(Object.entries(json)) : null;
 }
 
-/** null if the text is no JSON object. */
-function tryParseEntries(text: string): [string, unknown][] | null {
-  try {
-    const parsed: unknown = JSON.parse(text);
-    const isObject = typeof parsed === "object" && parsed !== null && !Array.isArray(parsed);
-    return isObject ? Object.entries(parsed) : null;
-  } catch {
-    return null;
-  }
+function isHistoryMs(value: unknown): boolean {
+  return typeof value === "number" && value >= MIN_KEEP_MS && value <= MAX_HISTORY_MS;
 }

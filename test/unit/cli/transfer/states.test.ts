@@ -182,6 +182,37 @@ test("an import of alarms under no state prefix names the command that lets them
   ]);
 });
 
+test("an import gives the export's time of history to a prefix with the default, and warns of those that keep less", async () => {
+  const source = await startStateNode(["plain/"]);
+  const target = await startStateNode(["default/", "plain/"]);
+  const keep = ({ run }: StateNode, prefix: string, time: string) =>
+    run(["states", "add", prefix, "--keep-history", time]);
+  for (const prefix of ["default/", "longer/", "missing/", "shorter/"])
+    await keep(source, prefix, "30d");
+  await keep(target, "longer/", "90d");
+  await keep(target, "shorter/", "1d");
+  const listed = async () =>
+    (await target.run(["states"])).stdout.split(/\s+/).slice(2, -1).join(" ");
+  const { stdout: exported } = await source.run(["export"]);
+
+  expect((await target.run(["import", "--dry-run"], exported)).stderr).toContain("would keep");
+  expect(await listed()).toBe("default/ 1m longer/ 90d plain/ 1m shorter/ 1d");
+  expect((await target.run(["import"], exported)).stderr.trimEnd().split("\n")).toEqual([
+    `"default/" now keeps its states' history for 30d, as in the export`,
+    expect.stringMatching(/^"missing\/" does not get .*no state prefix.* --keep-history 30d"$/),
+    expect.stringMatching(/^"shorter\/" does not get .*own time of 1d.* --keep-history 30d"$/),
+  ]);
+  expect(await listed()).toBe("default/ 30d longer/ 90d plain/ 1m shorter/ 1d");
+
+  expect((await source.run(["export", "--prefix", "plain/"])).stdout).not.toContain(
+    "keepHistoryMs",
+  );
+  expect(await target.run(["import"], exported.replace("2592000000", '"30d"'))).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/line 1 .*"keepHistoryMs"/),
+  });
+});
+
 test("an import names the line of each malformed alarm, and stores it as it is", async () => {
   const { node, run } = await startStateNode(["games/"]);
   const valid = ['{"at":4102444800000}', alarm("x")];

@@ -22,7 +22,7 @@ interface OwnedActorsOptions {
   readonly clock: Clock;
   readonly owners: Pick<Owners, "messages">;
   readonly keys: StoredKeys;
-  readonly attempts: Pick<AlarmAttempts, "onFired">;
+  readonly attempts: Pick<AlarmAttempts, "isRunning" | "onFired">;
   readonly runner: StepRunner;
 }
 
@@ -42,16 +42,28 @@ export interface ActorCall {
 export class OwnedActors {
   constructor(private readonly options: OwnedActorsOptions) {}
 
-  /** Also throws `no_handler` for an alarm to set that the service lacks, and the errors of `editOneAlarm`. */
+  /**
+   * Also throws `no_handler` for an alarm to set that the service lacks, `conflict` if the call has not got the turn and
+   * the alarm may have fired meanwhile, and the errors of `editOneAlarm`.
+   */
   async changeAlarm(call: ActorCall, request: ChangeAlarmRequest): Promise<AlarmChangeResult> {
+    const { attempts } = this.options;
     let fired = false;
-    using _ = this.options.attempts.onFired((key, name) => {
+    using _ = attempts.onFired((key, name) => {
       fired ||= key === request.key && name === request.name;
     });
-    return await this.#inTurn(call, (writer) => {
-      if (request.change.case === "set") this.#checkDeclared(call, request.name);
-      return call.rows.edit(writer, (rows) => editOneAlarm(request, rows, fired, this.#now()));
-    });
+    try {
+      return await this.#inTurn(call, (writer) => {
+        if (request.change.case === "set") this.#checkDeclared(call, request.name);
+        return call.rows.edit(writer, (rows) => editOneAlarm(request, rows, fired, this.#now()));
+      });
+    } catch (error) {
+      // These errors cause a retry, which would not know that the alarm has fired. A new time would then run its work twice.
+      if (!HedgerowError.is(error, "moved", "unavailable", "overloaded")) throw error;
+      if (fired) throw firedError(request, "has fired", error);
+      const mayCommit = error.code === "moved" && attempts.isRunning(call.key);
+      throw mayCommit ? firedError(request, "may have fired", error) : error;
+    }
   }
 
   retryAlarms(call: ActorCall): Promise<number> {
@@ -118,4 +130,14 @@ export class OwnedActors {
   #now(): number {
     return wallMsOf(this.options.clock);
   }
+}
+
+function firedError(
+  { key, name }: ChangeAlarmRequest,
+  event: "has fired" | "may have fired",
+  cause: HedgerowError,
+): HedgerowError {
+  const problem = `${describeAlarm(name)} of ${JSON.stringify(key)} ${event} while the change waited, and nothing was changed`;
+  const fix = "check with `hedgerow actor show` before you repeat the change";
+  return new HedgerowError("conflict", `${problem}: ${fix}`, { cause, reason: "alarm_fired" });
 }

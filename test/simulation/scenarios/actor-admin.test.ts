@@ -173,6 +173,38 @@ test.each([
   expect([story.service.count("charge"), Object.keys(story.named ?? {})]).toEqual([1, names]);
 });
 
+test.each([
+  ["moves", (story: AdminStory) => story.value(story.owner.core.owners.participate(false))],
+  ["stays busy", () => {}],
+])("if the alarm fires meanwhile and the key then %s, a new time fails, and says so", (_, next) => {
+  const story = new AdminStory(undefined, { nodes: 3 });
+  story.startSlowCharge(800);
+  // This turn stands for a slow message that is ahead of the change.
+  const ahead = story.owner.core.owners.messages.takeTurn(KEY, "message", 5_000);
+  const change = story.change("charge", setTo(5), KEY, 4_000).catch((error: unknown) => error);
+  const turn = story.value(ahead);
+  next(story);
+  expect(story.value(change)).toMatchObject({
+    code: "conflict",
+    message: expect.stringMatching(/^the alarm "charge" of "games\/7" has fired .*actor show/),
+  });
+  turn.release();
+  story.pass(10_000);
+  expect(story.service.count("charge")).toBe(1);
+});
+
+test("if the key moves while an attempt runs, a new time fails, since that attempt may commit", () => {
+  const story = new AdminStory(undefined, { nodes: 3 });
+  story.startSlowCharge(3_000);
+  const change = story.change("charge", setTo(5)).catch((error: unknown) => error);
+  story.pass(100);
+  story.value(story.owner.core.owners.participate(false));
+  expect(story.value(change)).toMatchObject({
+    code: "conflict",
+    message: expect.stringContaining("may have fired"),
+  });
+});
+
 test("a change that cannot get the key in time says so, and is never stored", () => {
   const story = new AdminStory();
   story.startSlowCharge(8_000);

@@ -22,7 +22,7 @@ type ErasedActor struct {
 //
 //	erased, err := cluster.EraseActor(ctx, Subscriptions.Prefix+"ann")
 //
-// It fails with [ErrInvalidArgument] for a key under no state prefix, and with [ErrNotSupported] if the node or the key's
+// It fails with [ErrInvalidArgument] for a key that is no actor, and with [ErrNotSupported] if the node or the key's
 // owner is older than 0.9.0. After any other error the actor may be partly erased: call it again.
 func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error) {
 	// No hedges: a hedge could outlast the call, and erase the actor that the caller creates next.

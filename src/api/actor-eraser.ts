@@ -8,7 +8,7 @@ export interface ActorEraser {
    * for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry of a call
    * with an id, so stop its callers first.
    *
-   * Throws `invalid_argument` for a key under no state prefix, and `not_supported` if the node or the key's owner is older
+   * Throws `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner is older
    * than 0.9.0. After any other error the actor may be partly erased: call it again. The result counts only the rows that
    * the last attempt has found.
    *

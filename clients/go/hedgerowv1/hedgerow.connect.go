@@ -3271,11 +3271,14 @@ type ActorServiceClient interface {
 	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
 	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
 	//     Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
 	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
 	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	// It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
@@ -3362,11 +3365,14 @@ type ActorServiceHandler interface {
 	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
 	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
 	//     Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
 	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
 	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	// It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//

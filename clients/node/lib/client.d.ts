@@ -2057,7 +2057,7 @@ interface ActorEraser {
      * for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry of a call
      * with an id, so stop its callers first.
      *
-     * Throws `invalid_argument` for a key under no state prefix, and `not_supported` if the node or the key's owner is older
+     * Throws `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner is older
      * than 0.9.0. After any other error the actor may be partly erased: call it again. The result counts only the rows that
      * the last attempt has found.
      *
@@ -9840,6 +9840,8 @@ declare const ActorService: GenService<{
      * - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
      * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
      * - `unavailable`: a handler has kept the key busy, and nothing was changed.
+     * - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+     *   then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
      * - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
      *   Call GetActor and decide again.
      *
@@ -9853,6 +9855,7 @@ declare const ActorService: GenService<{
     /**
      * Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
      * like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+     * It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
      *
      * A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
      *

@@ -17,7 +17,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import { type AlarmRow, alarmRowOf } from "../alarms/alarm-rows.ts";
 import { PLAIN_ALARM } from "../key-alarms.ts";
 import { keyMovedError } from "../step-errors.ts";
-import { requireStatePrefix } from "./actor-key.ts";
+import { findStatePrefix, noActorError } from "./actor-key.ts";
 import { ActorRows, type ActorRowsOptions } from "./actor-rows.ts";
 import {
   type AlarmChangeResult,
@@ -54,7 +54,7 @@ export interface StoredActor {
  * An operator's calls on one actor, at any node. They go to the key's owner, where `OwnedActors` runs them. While the key
  * has no owner, this node writes by itself.
  *
- * All throw `invalid_argument` for a key without a state prefix. Those that write throw `not_supported` if the owner has
+ * All throw `invalid_argument` for a key that is no actor. Those that write throw `not_supported` if the owner has
  * an older release, or if this node knows no owners, and the errors of `OwnedActors`.
  */
 export class ActorAdmin {
@@ -133,23 +133,35 @@ export class ActorAdmin {
     });
   }
 
-  erase(key: string, call: CallOptions): Promise<ErasedActor> {
-    return this.#withActor("eraseActor", key, call, async (actor) => {
-      try {
-        const { response } = await this.#askOwner(
-          actor,
-          eraseOwnedActor,
-          { key },
-          async (writer) => ({
-            response: await eraseUntilEmpty(actor, writer),
-          }),
-        );
-        const { hadState = false, alarms = 0, ids = 0 } = response ?? {};
-        return { hadState, alarms, ids };
-      } catch (error) {
-        throw mayHaveWritten(error) ? partlyErasedError(key, error) : error;
-      }
-    });
+  /** Also erases a former actor, whose alarms or ids have outlasted its state prefix. */
+  async erase(key: string, call: CallOptions): Promise<ErasedActor> {
+    const { log } = this.options;
+    using operation = this.#operation("eraseActor", call);
+    const prefix = await findStatePrefix(log.statePrefixes, key, operation.limits());
+    const rows = new ActorRows(this.options, key, operation);
+    // A mistyped key must not purge an ordinary one.
+    if (prefix === null && !(await rows.hasCompanionRows()))
+      throw noActorError(
+        log.statePrefixes,
+        key,
+        ", or erase an ordinary key with `hedgerow purge`",
+      );
+    try {
+      return prefix === null
+        ? await eraseUntilEmpty(rows, new OwnerlessWriter(log, key, operation))
+        : await this.#eraseAtOwner({ key, prefix, rows, operation });
+    } catch (error) {
+      throw mayHaveWritten(error) ? partlyErasedError(key, error) : error;
+    }
+  }
+
+  async #eraseAtOwner(actor: ActorCall): Promise<ErasedActor> {
+    const { key, rows } = actor;
+    const { response } = await this.#askOwner(actor, eraseOwnedActor, { key }, async (writer) => ({
+      response: await eraseUntilEmpty(rows, writer),
+    }));
+    const { hadState = false, alarms = 0, ids = 0 } = response ?? {};
+    return { hadState, alarms, ids };
   }
 
   async #withActor<T>(
@@ -158,10 +170,16 @@ export class ActorAdmin {
     call: CallOptions,
     use: (actor: ActorCall) => Promise<T>,
   ): Promise<T> {
-    const { runtime, shutdown, log } = this.options;
-    using operation = new Operation(runtime.clock, what, call, TIMEOUT_MS, shutdown);
-    const prefix = await requireStatePrefix(log.statePrefixes, key, operation.limits());
+    const { statePrefixes } = this.options.log;
+    using operation = this.#operation(what, call);
+    const prefix = await findStatePrefix(statePrefixes, key, operation.limits());
+    if (prefix === null) throw noActorError(statePrefixes, key);
     return await use({ key, prefix, rows: new ActorRows(this.options, key, operation), operation });
+  }
+
+  #operation(what: string, call: CallOptions): Operation {
+    const { runtime, shutdown } = this.options;
+    return new Operation(runtime.clock, what, call, TIMEOUT_MS, shutdown);
   }
 
   /** Calls the key's owner, or else `withoutOwner`. Retries only after errors that say that nothing was done. */
@@ -203,7 +221,7 @@ export class ActorAdmin {
 }
 
 /** Without the key's turn, a step of an owner that this node does not know yet may commit during a pass. */
-async function eraseUntilEmpty({ rows }: ActorCall, writer: OwnerlessWriter): Promise<ErasedActor> {
+async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promise<ErasedActor> {
   const total = { hadState: false, alarms: 0, ids: 0 };
   for (;;) {
     const { foundRows, hadState, alarms, ids } = await rows.erase(writer);

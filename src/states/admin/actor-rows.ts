@@ -8,7 +8,7 @@ import { PAGE_SIZE } from "../../keys/read/page.ts";
 import { ALARM_ROOTS, CALL_ROWS, keyOfCompanionRow } from "../../keys/read/prefix-rules.ts";
 import { MAX_WRITE_KEYS } from "../../keys/write.ts";
 import type { Operation } from "../../runtime/operation.ts";
-import type { LogStore } from "../../store/ports.ts";
+import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
 import { alarmsOf } from "../key-alarms.ts";
 import { type KeyChange, type KeyRows, keyRowsOf } from "../stored-keys.ts";
 import type { Edit } from "./alarm-edits.ts";
@@ -74,15 +74,11 @@ export class ActorRows {
 
   /** Purges the state and its alarms in one commit, and then the ids. An error after that commit is `outcome_unknown`. */
   async erase(writer: ActorWriter): Promise<Erasure> {
-    const lookup = { keys: this.#rowKeys, ids: [], locks: [] };
-    const [entries, { newest }] = await Promise.all([
-      this.readEntries(),
-      this.options.store.lookUp(lookup, this.operation.limits()),
-    ]);
+    const [entries, heads] = await Promise.all([this.readEntries(), this.#readHeads()]);
     const rows = keyRowsOf(entries);
     const erased = { hadState: rows.state.value !== null, alarms: alarmsOf(rows).length };
     // A needless tombstone would store the actor's name for another hour.
-    let foundRows = newest.some((head) => head !== null && !isPurge(head));
+    let foundRows = heads.some((head) => head !== null && !isPurge(head));
     if (foundRows) await writer.purge(this.#rowKeys);
 
     let ids = 0;
@@ -100,8 +96,30 @@ export class ActorRows {
     return { ...erased, ids, foundRows };
   }
 
-  /** The rows of the key's ids that are not purged. Those of `subs/1/x` have the same prefix as those of `subs/1`. */
-  async *#idBatches(): AsyncGenerator<readonly { key: string; leader: string }[]> {
+  /** Whether the key has a row of alarms or of an id. A tombstone counts, so an erasure can be repeated. */
+  async hasCompanionRows(): Promise<boolean> {
+    const [, ...alarms] = await this.#readHeads();
+    if (alarms.some((head) => head !== null)) return true;
+    for await (const ids of this.#idPages()) if (ids.length > 0) return true;
+    return false;
+  }
+
+  /** Like `readEntries`, but also finds the tombstones of purges, which reads hide. */
+  async #readHeads(): Promise<readonly (VersionHead | null)[]> {
+    const lookup = { keys: this.#rowKeys, ids: [], locks: [] };
+    return (await this.options.store.lookUp(lookup, this.operation.limits())).newest;
+  }
+
+  /** The rows of the key's ids that are not purged, as many at a time as one commit takes. */
+  async *#idBatches(): AsyncGenerator<readonly StoredEntry[]> {
+    for await (const page of this.#idPages()) {
+      const ids = page.filter((entry) => !isPurge(entry));
+      for (let i = 0; i < ids.length; i += MAX_WRITE_KEYS) yield ids.slice(i, i + MAX_WRITE_KEYS);
+    }
+  }
+
+  /** The rows of the key's ids. Those of `subs/1/x` have the same prefix as those of `subs/1`. */
+  async *#idPages(): AsyncGenerator<readonly StoredEntry[]> {
     const prefix = `${CALL_ROWS}${this.key}/`;
     let start: string | null = null;
     do {
@@ -112,10 +130,7 @@ export class ActorRows {
         PAGE_SIZE,
         this.operation.limits(),
       );
-      const own = page.entries.filter(
-        (entry) => keyOfCompanionRow(entry.key) === this.key && !isPurge(entry),
-      );
-      for (let i = 0; i < own.length; i += MAX_WRITE_KEYS) yield own.slice(i, i + MAX_WRITE_KEYS);
+      yield page.entries.filter((entry) => keyOfCompanionRow(entry.key) === this.key);
       start = page.next;
     } while (start !== null);
   }

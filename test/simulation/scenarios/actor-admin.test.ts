@@ -357,6 +357,45 @@ test.each(OWNERS)(
   },
 );
 
+test.each([
+  ["its state, alarms and ids", `renew:${HOUR_MS}`, false, { hadState: true, alarms: 1, ids: 1 }],
+  [
+    "the alarms and ids that a purge has left",
+    `renew:${HOUR_MS}`,
+    true,
+    { hadState: false, alarms: 1, ids: 1 },
+  ],
+  ["the ids that a purge has left", "", true, { hadState: false, alarms: 0, ids: 1 }],
+])(
+  "after the removal of its prefix, an actor's erasure purges %s",
+  (_, message, isPurged, erased) => {
+    const story = new AdminStory();
+    const { log } = story.client.core;
+    for (const key of [KEY, `${KEY}/x`]) story.callWithId(message, "first", key);
+    story.value(log.statePrefixes.remove(PREFIX));
+    if (isPurged) story.value(log.writer.remove("purge", KEY));
+    const others = story.liveKeys().filter((key) => key.includes(`${KEY}/x`));
+    expect(story.value(story.actors.erase(KEY, {}))).toEqual(erased);
+    expect(story.liveKeys()).toEqual(others);
+    expect(story.value(story.actors.erase(KEY, {}))).toEqual({
+      hadState: false,
+      alarms: 0,
+      ids: 0,
+    });
+  },
+);
+
+test("an erasure refuses an ordinary key, even if the keys of actors begin with it", () => {
+  const story = new AdminStory();
+  story.callWithId("", "first");
+  story.put("{}", "games");
+  expect(story.outcome(story.actors.erase("games", {})).error).toMatchObject({
+    code: "invalid_argument",
+    message: expect.stringMatching(/no state prefix.*: give .*`hedgerow purge`/),
+  });
+  expect(story.value(story.client.core.log.get("games", {}))).toMatchObject([{ value: "{}" }]);
+});
+
 test("an erasure waits for a running attempt, and the retry of a call creates the actor again", () => {
   const story = new AdminStory();
   story.callWithId(`renew:${HOUR_MS}`, "first");

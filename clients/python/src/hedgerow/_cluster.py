@@ -652,7 +652,7 @@ class Cluster:
         It waits for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry
         of a call with an id, so stop its callers first.
 
-        It raises `invalid_argument` for a key under no state prefix, and `not_supported` if the node or the key's owner
+        It raises `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner
         is older than 0.9.0. After any other error the actor may be partly erased: call it again.
 
         Example:

@@ -7482,6 +7482,8 @@ class ActorService(Protocol):
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+          then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
           Call GetActor and decide again.
         """
@@ -7491,6 +7493,7 @@ class ActorService(Protocol):
         """
         Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
         like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -7612,6 +7615,8 @@ class ActorServiceClient(ConnectClient):
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+          then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
           Call GetActor and decide again.
         """
@@ -7638,6 +7643,7 @@ class ActorServiceClient(ConnectClient):
         """
         Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
         like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -7684,6 +7690,8 @@ class ActorServiceSync(Protocol):
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+          then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
           Call GetActor and decide again.
         """
@@ -7693,6 +7701,7 @@ class ActorServiceSync(Protocol):
         """
         Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
         like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -7812,6 +7821,8 @@ class ActorServiceClientSync(ConnectClientSync):
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
+        - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+          then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
         - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
           Call GetActor and decide again.
         """
@@ -7838,6 +7849,7 @@ class ActorServiceClientSync(ConnectClientSync):
         """
         Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
         like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 

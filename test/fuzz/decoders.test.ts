@@ -122,6 +122,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "store/postgres/schema/schema.ts":
     "takes the server's message from an error that errors.ts has written",
   "store/postgres/connection/used-servers.ts": "decodes a server's name that a node wrote",
+  "store/postgres/semaphores.ts": "splits the position that its previous call has returned",
   "store/semaphore-rows.ts": "rows-sqlite.test.ts",
   "store/spanner/client.ts": "parses SPANNER_EMULATOR_HOST, which the user of the process sets",
   "store/spanner/lock-row.ts": "rows-spanner.test.ts",

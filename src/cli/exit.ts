@@ -14,10 +14,6 @@ export const HOLD_EXIT = {
   lost: 125,
 } as const;
 
-export const HOLD_EXIT_HELP =
-  "Exit codes: the command's own, or 128+N if signal N ended it or the wait; 124: not acquired in time, not run; " +
-  "125: lost while running, got SIGTERM; 126, 127: cannot run; 1: no server reachable";
-
 /** 2 for invalid usage or configuration, 1 for any other failure. */
 export function exitCodeOf(error: unknown): 1 | 2 {
   return HedgerowError.is(error, "invalid_argument", "too_large", "wrong_cluster") ? 2 : 1;

@@ -24,40 +24,40 @@ export const SERVE_FLAGS = {
     httpAddr: {
       ...values.listenAddress,
       fallback: DEFAULT_HTTP_ADDR,
-      help: "client API, dashboard and probes; without a host: on all IPv4 interfaces, and all IPv6 ones if the peer address is IPv6",
+      help: "address for clients, the dashboard and health probes; without a host, the node listens on all IPv4 interfaces, and on all IPv6 ones if --peer-addr is IPv6",
     },
     grpcAddr: {
       ...values.optionalListenAddress,
-      help: "client API over gRPC, usually :8081, on all interfaces as with --http-addr; empty: none",
+      help: "address for clients that use gRPC, usually :8081; without a host, the node listens on all interfaces as with --http-addr; default: no gRPC",
     },
     shutdownDelay: {
       ...values.duration(0),
       fallback: `${DEFAULT_SHUTDOWN_DELAY_MS}ms`,
-      help: "how long a stopping node still serves, and asks clients to close their connections; 6s behind a Service",
+      help: "how long a stopping node keeps serving, while it asks clients to close their connections; use 6s behind a Kubernetes Service",
     },
     corsOrigin: {
       ...values.originList,
-      help: "web origins that may call the HTTP listener; their host names are also valid as Host",
+      help: "origins of web pages that may call --http-addr from a browser, such as https://app.example; their host names also count as --http-hosts",
     },
     httpHosts: {
       ...values.hostList,
-      help: "extra host names, without port, that the HTTP listener accepts; others are rejected",
+      help: "further host names, without a port, by which clients call --http-addr, such as a Service's name; requests for unknown names are rejected",
     },
     trustedProxies: {
       ...values.proxyList,
-      help: "addresses and networks of proxies, such as 10.0.0.0/8, whose X-Forwarded-For names the client that --max-streams counts",
+      help: "addresses and networks of your proxies, such as 10.0.0.0/8; --max-streams then counts the client that their X-Forwarded-For header names",
     },
     clientTokenFile: {
       ...values.optionalPath,
-      help: "client tokens, one per line: rw TOKEN (full access), ro TOKEN (read only) or scope NAME TOKEN rw:PREFIX/* (only these names); reloaded on change; empty, and without --client-tokens: no authentication",
+      help: 'file of the secret tokens that clients must send, one per line: "rw TOKEN" may read and write, "ro TOKEN" may only read, and "scope NAME TOKEN rw:PREFIX/*" may use only the names with that prefix; reloaded when the file changes; without this flag or --client-tokens, clients need no token',
     },
     clientTokens: {
       ...values.optionalSecret("ENTRY,..."),
-      help: "client tokens in place of that file, as in rw TOKEN,ro TOKEN; set the variable, since other users see arguments",
+      help: 'the tokens themselves, in place of --client-token-file, as in "rw TOKEN,ro TOKEN"; set the environment variable, since other users of the machine can see arguments',
     },
     clientTlsCert: {
       ...values.optionalPath,
-      help: "PEM certificate and chain; enables TLS on the client listeners; reloaded on change",
+      help: "turn on TLS for clients, with this PEM certificate and its chain; reloaded when the file changes",
     },
     clientTlsKey: { ...values.optionalPath, help: "PEM private key of that certificate" },
   }),
@@ -66,67 +66,67 @@ export const SERVE_FLAGS = {
     passive: {
       ...values.SWITCH,
       similarOption: "passive",
-      help: "a node for the command line and the dashboard: it never leads, owns no keys, keeps no spilled records of others, and gets no broadcasts",
+      help: "only take calls, as for the command line and the dashboard: the node never leads, owns no keys, keeps no spilled records of other nodes, and gets no broadcasts",
     },
   }),
   ...inSection("Sidecar", {
     attach: {
       ...values.SWITCH,
-      help: "the service beside this node attaches with a client, and then leads, owns keys and handles messages in the node's place",
+      help: "let the service beside this node attach to it with a client library; the service then leads, owns keys and handles messages in the node's place",
     },
     sharder: {
       ...values.sharder,
       similarOption: "sharder",
-      help: "algorithm that maps keys to members for attached processes: ring, ring:TOKENS, rendezvous, multiprobe, ringHash or maglev; same on all nodes; empty: ring:512",
+      help: "hashing algorithm with which attached services can map their own keys to members, independently of --shards: ring, ring:TOKENS, rendezvous, multiprobe, ringHash or maglev; the same on all nodes; default: ring:512",
     },
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",
-      help: "URL that answers messages to the leader, one POST each, while this node leads; empty: built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each message to the leader while this node leads; default: a built-in reply, unless a service has such a handler",
     },
     onBroadcast: {
       ...values.callbackUrl,
       similarOption: "onBroadcast",
-      help: "URL that answers broadcasts, one POST each; empty: built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each broadcast, a message to all nodes; default: a built-in reply, unless a service has such a handler",
     },
     onKey: {
       ...values.callbackUrl,
       similarOption: "onKey",
-      help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each message to a key that this node owns; default: a built-in reply, unless a service has such a handler",
     },
     alarmTimeout: {
       ...values.duration(1),
       fallback: `${DEFAULT_ALARM_TIMEOUT_MS / 1_000}s`,
-      help: "how long the service at --on-key may take for a key's alarm; the attempt then counts as failed",
+      help: "how long the service at --on-key may take to handle an alarm, before the attempt counts as failed",
     },
     alarmLimit: {
       ...values.alarmLimits,
-      help: "maximum alarms of a prefix that the service at --on-key runs at once, plus one that another alarm's call waits for; empty: 192",
+      help: "how many alarms of a prefix the service at --on-key runs at once, as in games/=8; one more may run if another alarm's call waits for it; default: 192",
     },
     namedAlarm: {
       ...namedAlarms,
-      help: "named alarms of the service at --on-key, each with an optional policy, as in subs/=charge:attempts=5:first-pause=1m",
+      help: "declare the named alarms that the service at --on-key handles, as in subs/=charge; rules for retries may follow, as in subs/=charge:attempts=5:first-pause=1m",
     },
     stateVersion: {
       ...values.stateVersions,
-      help: "version of the states of the service at --on-key, which gets no newer state; empty: 1",
+      help: "version of the format in which the service at --on-key keeps a prefix's states, as in subs/=2; the service never gets a state of a newer version; default: 1",
     },
     callbackConcurrency: {
       ...values.optionalInteger(1, 10_000),
-      help: "maximum open requests to each of these URLs; more messages wait; empty: 256 for --on-key, else 12",
+      help: "maximum open requests to each --on-... URL; further messages wait; default: 256 for --on-key, and 12 for the others",
     },
     callbackGrace: {
       ...values.duration(0),
       fallback: `${DEFAULT_CALLBACK_GRACE_MS / 60_000}m`,
-      help: "how long a request stays open after its sender has left; the key's next message waits for it",
+      help: "how long a request to an --on-... URL stays open after the message's sender has given up; the key's next message waits for that request",
     },
     callbackKeyFile: {
       ...values.optionalPath,
-      help: "keys that sign these requests, one per line; every key signs; reloaded on change; empty, and without --callback-keys: unsigned",
+      help: "file of secrets, one per line, with each of which the node signs its requests to the --on-... URLs; reloaded when the file changes; without this flag or --callback-keys, requests are not signed",
     },
     callbackKeys: {
       ...values.optionalSecret("LINES"),
-      help: "signing keys, one per line, in place of --callback-key-file; set the variable, since other users see arguments",
+      help: "the secrets themselves, one per line, in place of --callback-key-file; set the environment variable, since other users of the machine can see arguments",
     },
   }),
   ...inSection("Logs", {
@@ -138,7 +138,7 @@ export const SERVE_FLAGS = {
     logFormat: {
       ...values.word("FORMAT", LOG_FORMATS),
       fallback: "pretty",
-      help: "pretty or json, one line per event",
+      help: "format of log lines: pretty for people, or json for programs",
     },
   }),
 };
@@ -161,15 +161,15 @@ export const SERVER_FLAGS = inSection("Server", {
     ...values.serverList,
     fallback: `http://${DEFAULT_HTTP_ADDR}`,
     fallbackOf: localListenerUrl,
-    help: "URL of a node's HTTP listener; of several URLs, the first that responds is used",
+    help: "URL of the node to call, at its --http-addr; of several URLs, the first that responds is used",
   },
   tokenFile: {
     ...values.optionalPath,
-    help: "file with the token to send, its first rw TOKEN or ro TOKEN line; empty: the token in HEDGEROW_TOKEN, or the local node's",
+    help: 'file with the secret token that the node requires; the first line "rw TOKEN" or "ro TOKEN" is used; default: the token in HEDGEROW_TOKEN, or in a node\'s pod one of the node\'s own tokens',
   },
   ca: {
     ...values.optionalPath,
-    help: "PEM certificates of the authorities to trust for an https --server; empty: the public authorities",
+    help: "PEM certificates of the authorities to trust for an https --server; default: the public authorities",
   },
 });
 

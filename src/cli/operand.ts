@@ -4,7 +4,7 @@ import type { CliContext } from "./context.ts";
 import { strictText } from "./output.ts";
 
 /** Part of the help of operands that `-` can replace. */
-export const OR_STDIN = "-: all of stdin, unchanged";
+export const OR_STDIN = "- reads all of stdin, unchanged";
 
 /** Help of a message to nodes. */
 export const MESSAGE_HELP = `at most ${MAX_MESSAGE_BYTES / 2 ** 20} MiB, or the nodes' --max-message; ${OR_STDIN}`;

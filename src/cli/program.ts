@@ -3,11 +3,19 @@ import { description, version } from "../../package.json";
 import { type HedgerowError, usageError } from "../errors.ts";
 import { mayContainPassword } from "../runtime/passwords.ts";
 import { type AnyCommandSpec, declare, type CommandLine } from "./command.ts";
-import { COMMANDS, commandWords, type Group, type CommandEntry, findCommand } from "./commands.ts";
+import {
+  COMMANDS,
+  commandWords,
+  type Group,
+  type CommandEntry,
+  type CommandHelp,
+  findCommand,
+} from "./commands.ts";
 import type { CliContext, Output } from "./context.ts";
 import { errorLine, exitCodeOf } from "./exit.ts";
 import { flagWarnings, namedAsSet, resolveFlags } from "./flag.ts";
 import { goFlagsProblem } from "./go-flags.ts";
+import { FIRST_STEPS, PROGRAM_TERMS } from "./help-texts.ts";
 import { maskedOutput } from "./masked-output.ts";
 
 /** Runs the typed command and returns its exit code. Never throws. */
@@ -64,7 +72,9 @@ function parse(
     typed = found;
   };
   const program = new Command("hedgerow")
-    .description(description)
+    .description(`${description}.\n\n${PROGRAM_TERMS}`)
+    .addHelpText("after", `\n${FIRST_STEPS}`)
+    .helpCommand(false) // `helpLast` handles it
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .enablePositionalOptions() // passes `--` to the command before it
@@ -87,7 +97,8 @@ function addCommands(
 ): void {
   for (const [name, entry] of Object.entries(commands)) {
     if (word !== undefined && word !== name) continue; // the full list would cost 1 ms, and is not shown
-    const target = parent.command(name).description(entry.summary);
+    const target = parent.command(name);
+    addHelp(target, entry);
     target.helpOption("-h, --help", "print this help").configureOutput(outputs(context));
     if ("commands" in entry) {
       target.helpCommand(false).enablePositionalOptions();
@@ -95,6 +106,13 @@ function addCommands(
     }
     if ("load" in entry && word === name && rest.length === 0) onNamed(target);
   }
+}
+
+function addHelp(target: Command, { summary, details, examples, heading }: CommandHelp): void {
+  const lines = examples?.map((example) => `\n  hedgerow ${example}`).join("");
+  const opening = details ?? `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
+  target.summary(summary).description(lines ? `${opening}\n\nFor example:${lines}` : opening);
+  if (heading !== undefined) target.helpGroup(`${heading}:`);
 }
 
 function noCommandError(called: string): HedgerowError {

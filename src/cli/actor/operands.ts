@@ -3,5 +3,5 @@ export const ACTOR_OPERAND = { KEY: "the actor's whole key, such as subs/1" } as
 
 export const ALARM_OPERANDS = {
   ...ACTOR_OPERAND,
-  "[NAME]": "name of the alarm; none: the alarm without a name",
+  "[NAME]": "name of the alarm; leave it out for the alarm without a name",
 } as const;

@@ -31,7 +31,7 @@ export default command({
       at: { ...values.orNothing(time), help: "fire at this time, such as 2030-01-31T09:00:00Z" },
       in: {
         ...values.orNothing(values.erasing(delay)),
-        help: "fire after this delay, such as 30d; 0s: now",
+        help: "fire after this delay, such as 30d; 0s means now",
       },
     }),
     ...CLIENT_FLAGS,

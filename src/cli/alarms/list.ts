@@ -31,7 +31,7 @@ export default command({
       prefix: {
         ...values.anyText("PREFIX"),
         verbatim: true,
-        help: "list only the alarms of keys with this prefix; empty: all",
+        help: "list only the alarms of keys with this prefix; default: all",
       },
       retrying: {
         ...values.SWITCH,
@@ -40,7 +40,7 @@ export default command({
       late: { ...values.SWITCH, help: "list the alarms that have been due for over 10s" },
       failed: {
         ...values.SWITCH,
-        help: "list the alarms that fire no more until a retry, or have failed ten times",
+        help: "list the alarms that have stopped until you retry them, or have failed ten times",
       },
       pending: {
         ...values.SWITCH,

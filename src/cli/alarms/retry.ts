@@ -10,7 +10,7 @@ import { checkAlarmPrefix, readAlarmPrefixes } from "./check-alarm-prefix.ts";
 const NAMED_KEYS = 10;
 
 export default command({
-  operands: { PREFIX: "a state prefix, or any beginning of the keys" },
+  operands: { PREFIX: "beginning of the actors' keys, such as orders/" },
   flags: { ...BULK_CLIENT_FLAGS, ...JSON_FLAG },
   async run(context, config, [prefix = ""]) {
     // An unset shell variable must not run the failed alarms of all prefixes.

@@ -10,7 +10,7 @@ import { SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 export default command({
   operands: { FILE: "file to create" },
   flags: {
-    store: { ...SERVE_FLAGS.store, help: "the file that the cluster uses: sqlite:PATH" },
+    store: { ...SERVE_FLAGS.store, help: "the SQLite file that the cluster uses, as sqlite:PATH" },
     ...typedFlags("Output", {
       fill: {
         ...values.SWITCH,

@@ -15,10 +15,10 @@ export default command({
   operands: { MESSAGE: MESSAGE_HELP },
   flags: {
     ...typedFlags("Members", {
-      skipSelf: { ...values.SWITCH, help: "skip the node that receives the call" },
+      skipSelf: { ...values.SWITCH, help: "do not send to the node that this command calls" },
       only: {
         ...values.memberList,
-        help: "peer addresses or names of the members to send to; empty: all members",
+        help: "peer addresses or names of the members to send to; default: all members",
       },
     }),
     ...CLIENT_FLAGS,

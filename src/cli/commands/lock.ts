@@ -3,7 +3,6 @@ import { lockCalls } from "../../client/claims/claim-calls.ts";
 import { oneLine } from "../../observe/format.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
-import { HOLD_EXIT_HELP } from "../exit.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";
 import { RELEASE_FLAG, runWhileHeld } from "../hold/run-while-held.ts";
 
@@ -14,23 +13,24 @@ const VERBS =
 export default command({
   operands: {
     NAME: `name of the lock: 1 to ${MAX_NAME_BYTES} bytes`,
-    "COMMAND...": `command to run, after --, with the lock's fencing token as HEDGEROW_LOCK_TOKEN. ${HOLD_EXIT_HELP}`,
+    "COMMAND...":
+      "command to run, after --; it gets the fencing token in the variable HEDGEROW_LOCK_TOKEN",
   },
   flags: {
     ...typedFlags("Lock", {
       lease: {
         ...values.duration(1000),
         fallback: "10s",
-        help: "how long a crashed holder keeps the lock; minimum 1s; same for all users of the lock",
+        help: "how long the lock stays held after its holder has crashed; at least 1s, and the same for all users of the lock",
       },
       wait: {
         ...values.duration(0),
         fallback: "10s",
-        help: "give up if the lock is not acquired within this time; 0s: try once",
+        help: "give up if the lock is not free within this time; 0s tries once",
       },
       label: {
         ...values.anyText("TEXT"),
-        help: 'your name in "hedgerow locks", maximum 200 bytes; empty: host name and process id',
+        help: 'name under which "hedgerow locks" lists this holder, at most 200 bytes; default: host name and process id',
       },
     }),
     ...RELEASE_FLAG,

@@ -13,7 +13,7 @@ export default command({
     ...typedFlags("Output", {
       explain: {
         ...values.SWITCH,
-        help: "print the key's shard and lock, too, and where an Envoy gateway with Maglev sends the key",
+        help: "also print the key's shard, which is its group of keys, that shard's lock, and where an Envoy gateway with Maglev sends the key",
       },
     }),
     ...CLIENT_FLAGS,

@@ -11,7 +11,7 @@ export const STORE_FLAG = {
   ...SERVE_FLAGS.store,
   ...values.optionalStoreUrl,
   fallback: "",
-  help: `the database, as for serve: ${SHARED_FORMS}`,
+  help: `the database of the nodes: ${SHARED_FORMS}`,
 };
 
 /** Uses no database. */

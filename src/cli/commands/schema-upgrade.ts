@@ -18,7 +18,7 @@ export default command({
     ...typedFlags("Store", {
       noGoReaders: {
         ...values.SWITCH,
-        help: "Spanner: no Go program will read the log again, so a commit may have several versions of a key",
+        help: "on Spanner, confirm that no Go program will read the log again; a commit may then have several versions of a key",
       },
     }),
     ...JSON_FLAG,

@@ -18,7 +18,7 @@ export default command({
     ...typedFlags("Shards", {
       placement: {
         ...values.orNothing(values.word("HOW", PLACEMENTS)),
-        help: "rendezvous or maglev, as for serve; empty: unchanged",
+        help: "how shards are assigned to nodes: rendezvous, or maglev to agree with an Envoy gateway; default: no change",
       },
     }),
     store,

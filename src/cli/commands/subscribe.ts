@@ -11,7 +11,7 @@ export default command({
     ...typedFlags("Subscription", {
       count: {
         ...values.optionalInteger(1, 2 ** 32 - 1),
-        help: "exit after this many messages; gaps do not count; empty: run until Ctrl-C",
+        help: "exit after this many messages; gaps do not count; default: run until Ctrl-C",
       },
     }),
     ...SERVER_FLAGS,

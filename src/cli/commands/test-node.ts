@@ -26,7 +26,7 @@ const FLAGS = withoutVariables({
     ...values.optionalStoreUrl,
     fallback: "",
     section: SERVE_FLAGS.store.section,
-    help: "the database, as for serve; empty: a temporary SQLite file, removed at the end",
+    help: "the database: sqlite:PATH, postgres://HOST/DB or spanner:projects/P/instances/I/databases/D; default: a temporary SQLite file, removed at the end",
   },
 });
 

@@ -21,7 +21,7 @@ export default command({
       watchers: {
         ...values.integer(1, 100),
         fallback: "3",
-        help: "event streams of each document",
+        help: "number of users who watch each document, each on an event stream",
       },
       quiet: {
         ...values.duration(0),
@@ -30,7 +30,7 @@ export default command({
       },
       withoutOwners: {
         ...values.SWITCH,
-        help: "keys have no owners: a gateway chooses the pod, and streams stay where they are",
+        help: "for comparison, run without owners: a gateway chooses the pod, and streams stay where they are",
       },
       pod: { ...values.anyText("SETTINGS"), hidden: true, help: "run as one of the pods" },
     }),

@@ -72,9 +72,9 @@ export const MANIFEST_FLAGS = {
     mode: {
       ...values.word("MODE", ["binary", "attach", "sidecar", "library"]),
       fallback: "binary",
-      help: "what a pod runs: binary, which clients call; attach, the binary beside your service, which attaches to it; sidecar, the same with HTTP callbacks; library, your service with the library in it",
+      help: "what each pod runs: binary is a node alone, which your services call; attach is a node and your service, which attaches to the node with a client library; sidecar is a node and your service, which the node calls over HTTP; library is your TypeScript service, with the node inside it",
     },
-    image: { ...image, fallback: IMAGE_TO_EDIT, help: "image of the binary" },
+    image: { ...image, fallback: IMAGE_TO_EDIT, help: "container image of the hedgerow binary" },
     serviceImage: {
       ...image,
       fallback: SERVICE_TO_EDIT,
@@ -85,40 +85,40 @@ export const MANIFEST_FLAGS = {
     store: {
       ...values.storeUrlWith(storeProblem),
       fallback: STORE_TO_EDIT,
-      help: "the database that the pods share: postgres://... goes into a Secret, or spanner:...",
+      help: "the database that the pods share: postgres://... or spanner:...; a PostgreSQL URL goes into a Secret",
     },
   }),
   ...typedFlags("Manifest", {
     storeSecret: {
       ...values.orNothing(secretKey),
-      help: "existing Secret with the URL of PostgreSQL, in place of --store; KEY is url by default; empty: none",
+      help: "existing Secret that has the URL of PostgreSQL, in place of --store; KEY is url by default",
     },
     rootCert: {
       ...values.optionalPath,
-      help: "PEM file with the authority of PostgreSQL's certificate, which the pods get from a ConfigMap; makes verify-full their default sslmode; empty: none",
+      help: "PEM file of the authority that signed PostgreSQL's certificate; the pods get it from a ConfigMap, and their default sslmode becomes verify-full",
     },
     replicas: { ...values.integer(1, 1_000), fallback: "3", help: "number of pods" },
     name: {
       ...serviceName,
       fallback: "hedgerow",
-      help: "name of the Deployment, of its related resources, and of the cluster's lock",
+      help: "name of the Deployment, of its related resources, and of the cluster",
     },
     http: {
       ...values.SWITCH,
-      help: "with --mode library: your program has the option http at port 9090, which answers clients, probes and Prometheus; without it port 3000 answers the probes",
+      help: "with --mode library: your service has the option http at port 9090, for clients, probes and Prometheus; without this flag, the probes go to port 3000",
     },
     shards: {
       ...values.optionalShards,
-      help: "number of shards, a prime, such as 251 for up to 25 pods; empty: keys have no owners, except with --state-prefix",
+      help: "give each key one node as its owner, by dividing the keys into this many groups, called shards; a prime, such as 251 for up to 25 pods; default: keys have no owners, except with --state-prefix",
     },
     statePrefix: {
       ...values.statePrefixList,
-      help: "each key with this prefix is an actor, with a state and alarms; without --shards it implies the stored shards or 251, and --mode attach as the default",
+      help: "make each key with this prefix an actor, which has a stored state and timers. Without --shards, the pods use the cluster's number of shards, or 251 in a new cluster, and --mode defaults to attach",
     },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {
       ...values.SWITCH,
-      help: "also print the Secret NAME-clients with two new tokens, rw and ro; without it the pods wait until you create that Secret",
+      help: "also print the Secret NAME-clients with two new tokens for clients, one that may write and one that may only read; without this flag, the pods wait until you create that Secret",
     },
     serviceMonitor: {
       ...values.SWITCH,
@@ -126,11 +126,11 @@ export const MANIFEST_FLAGS = {
     },
     namespace: {
       ...values.orNothing(namespace),
-      help: "namespace; empty: the one that kubectl applies to",
+      help: "namespace of the resources; default: the one that kubectl applies to",
     },
     gcpServiceAccount: {
       ...values.orNothing(googleAccount),
-      help: "Google service account of the pods (Workload Identity); empty: NAME at the store's project",
+      help: "Google service account of the pods (Workload Identity); default: NAME at the store's project",
     },
   }),
 };

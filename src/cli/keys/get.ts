@@ -23,7 +23,7 @@ export default command({
       limit: {
         ...values.integer(OLDEST, 1_000_000),
         fallback: "0",
-        help: "0: the current value; N: the newest N versions, deletions too; -1: all; -2: the oldest; with --prefix: the first N keys",
+        help: "print the newest N versions, including deletions; 0 prints the current value, -1 all versions, and -2 the oldest; with --prefix, print the first N keys",
       },
       prefix: {
         ...values.SWITCH,

@@ -14,7 +14,7 @@ export default command({
     ...typedFlags("Keys", {
       internal: {
         ...values.SWITCH,
-        help: "also list the rows that keep actors' alarms and ids of calls; default: only into a pipe, with --json, or for a prefix that begins with __",
+        help: "also list the keys in which Hedgerow keeps actors' alarms and the ids of their calls; without this flag, they are listed only into a pipe, with --json, or for a prefix that begins with __",
       },
     }),
     ...CLIENT_FLAGS,

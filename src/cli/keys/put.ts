@@ -17,11 +17,11 @@ export default command({
       ttl: {
         ...values.optionalTtl,
         neverEmpty: `${values.TTL_FIX}; leave the flag out to keep the key`,
-        help: "purge the key after this time, 1s to 3650d, unless it is written again",
+        help: "erase the key and its history after this time, from 1s to 3650d, unless the key is written again",
       },
       noAppend: {
         ...values.SWITCH,
-        help: "replace the value and keep no history; versions written without this flag stay",
+        help: "replace the value without adding to the key's history; versions that were written without this flag stay",
       },
     }),
     ...IF_VERSION_FLAG,

@@ -26,7 +26,7 @@ export default command({
       from: {
         ...values.anyText("VERSION|oldest"),
         verbatim: true,
-        help: "begin after this version of the key, or with the oldest; empty: only new versions",
+        help: "begin after this version of the key, or with the oldest; default: only new versions",
       },
       initial: { ...values.SWITCH, help: "begin with the key's current value, if it has one" },
       prefix: {
@@ -35,7 +35,7 @@ export default command({
       },
       cursor: {
         ...values.anyText("CURSOR"),
-        help: "with --prefix: print only the changes after this cursor; empty: print the keys first",
+        help: "with --prefix: print only the changes after this cursor; default: print the keys first",
       },
     }),
     ...SERVER_FLAGS,

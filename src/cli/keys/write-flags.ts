@@ -9,12 +9,12 @@ export const WRITE_FLAGS = {
   ...typedFlags("Entry", {
     directWrite: {
       ...values.SWITCH,
-      help: "write on the node that receives the call, unfenced, instead of on the leader",
+      help: "let the called node write to the database itself, instead of passing the write to the leader; the write is then not checked against the leader's lease",
     },
     id: {
       ...values.anyText("ID"),
       verbatim: true,
-      help: "id of the version: a retry with the same id does not write twice; empty: a new id",
+      help: "id for the new version, which makes a retry safe: the same id is not written twice; default: a new id",
     },
   }),
   ...typedFlags("Conditions", {
@@ -23,7 +23,7 @@ export const WRITE_FLAGS = {
       isCondition: true,
       neverEmpty: `give the lock's name, =, and the token that it gave; ${NO_CONDITION}`,
       verbatim: true,
-      help: "write only if this is still the newest fencing token of the lock NAME",
+      help: 'write only if the lock NAME has had no later holder than the one with this fencing token, which "hedgerow lock" gives to its command as HEDGEROW_LOCK_TOKEN',
     },
   }),
 };
@@ -35,7 +35,7 @@ export const IF_VERSION_FLAG = typedFlags("Conditions", {
     isCondition: true,
     neverEmpty: `give a version, or ${NONE}; ${NO_CONDITION}`,
     verbatim: true,
-    help: "write only if this is the key's newest version; none: only if the key is absent or deleted",
+    help: 'write only if this is the id of the key\'s newest version, as "hedgerow get" prints it; with none, only if the key is absent or deleted',
   },
 });
 

@@ -14,12 +14,12 @@ export default command({
       owner: {
         ...values.anyText("OWNER"),
         verbatim: true,
-        help: "revoke this owner's permit of the semaphore NAME",
+        help: 'revoke a permit of the semaphore NAME: the permit whose HOLDER in "hedgerow locks" is OWNER',
       },
       token: {
         ...values.anyText("TOKEN"),
         isCondition: true,
-        help: 'revoke the lock only from the holder with this token of "hedgerow locks"; empty: from its current holder',
+        help: 'revoke the lock only if its holder still has this TOKEN, as "hedgerow locks" prints it; default: revoke it from any holder',
       },
     }),
     ...CLIENT_FLAGS,

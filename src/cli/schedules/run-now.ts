@@ -21,7 +21,7 @@ export default command({
     ...typedFlags("Run", {
       wait: {
         ...values.SWITCH,
-        help: "wait for the end of the run, and exit with 1 unless it is ok",
+        help: "wait for the end of the run, and exit with 1 unless it succeeds",
       },
     }),
     ...CLIENT_FLAGS,

@@ -12,36 +12,39 @@ import { CALLED, runAttempt } from "./run-attempt.ts";
 export default command({
   operands: {
     NAME: "name of the schedule",
-    CRON: 'five fields or an interval, in quotes: "30 2 * * *", "@every 30s"',
+    CRON: 'when to run, in quotes: a cron expression such as "30 2 * * *", or an interval such as "@every 30s"',
     "COMMAND...":
-      "command to run, after --, with HEDGEROW_RUN_TIME, HEDGEROW_RUN_ATTEMPT and HEDGEROW_LOCK_TOKEN; exit code 0 is ok, any other failed",
+      "command to run, after --; it gets the variables HEDGEROW_RUN_TIME, HEDGEROW_RUN_ATTEMPT and HEDGEROW_LOCK_TOKEN, and fails if its exit code is not 0",
   },
   flags: {
     ...typedFlags("Schedule", {
       timeZone: {
         ...values.anyText("ZONE"),
         fallback: "",
-        help: "time zone of CRON, such as Europe/Berlin; empty: that of this process",
+        help: "time zone of CRON, such as Europe/Berlin; default: that of this process",
       },
       attempts: {
         ...values.integer(1, 1_000_000),
         fallback: "3",
-        help: "give a run up after this many attempts have crashed",
+        help: "give up a run after this many attempts were cut short by a crash",
       },
       retries: {
         ...values.integer(0, 1_000_000),
         fallback: "0",
-        help: "maximum retries of a command that fails or times out, with back-off",
+        help: "how often to retry a command that fails or times out, with growing pauses",
       },
       timeout: {
         ...values.orNothing(values.duration(1)),
-        help: "send SIGTERM to the command after this long; empty: no limit",
+        help: "send SIGTERM to the command after this long; default: no limit",
       },
-      skipMissed: { ...values.SWITCH, help: "do not catch up on the last missed time" },
+      skipMissed: {
+        ...values.SWITCH,
+        help: "skip a run that was missed while no machine ran the schedule; without this flag, the last missed run is made up",
+      },
       grace: {
         ...values.duration(0),
         fallback: "0s",
-        help: "how long a running command may continue after a signal to this process",
+        help: "how long a running command may continue after this process is told to stop",
       },
     }),
     ...SERVER_FLAGS,

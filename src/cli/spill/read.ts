@@ -12,7 +12,9 @@ const STATS_TIMEOUT_MS = 5_000;
 const NEWLINE = Buffer.from("\n");
 
 export default command({
-  operands: { NAME: "name of the spill store on the server, or a handle" },
+  operands: {
+    NAME: 'name of a spill store of the called node, or the handle that "hedgerow spill stats" prints',
+  },
   flags: {
     ...typedFlags("Records", {
       from: {
@@ -22,7 +24,7 @@ export default command({
       },
       skipLost: {
         ...values.SWITCH,
-        help: "skip lost records, print their number to stderr, and exit with 1 if there were any",
+        help: "skip records that were lost with their node, print their number to stderr, and exit with 1 if there were any",
       },
     }),
     ...SERVER_FLAGS,

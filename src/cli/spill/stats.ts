@@ -21,7 +21,7 @@ const TIERS = [
 
 export default command({
   operands: {
-    "[NAME]": "name of the spill store on the server, or a handle; default: all of its stores",
+    "[NAME]": "name or handle of the spill store; default: all spill stores of the called node",
   },
   flags: CLIENT_FLAGS,
   async run(context, config, [name = ""]) {

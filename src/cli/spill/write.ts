@@ -27,18 +27,21 @@ type Written = Pick<SpillWriteResponse, "records" | "store" | "created">;
 
 export default command({
   operands: {
-    NAME: "name of the spill store on the server, which is created if missing, or a handle",
+    NAME: "name or handle of the spill store; a new name creates a store at the called node",
   },
   flags: {
     ...typedFlags("Limits", {
       memory: {
         ...values.optionalSize,
-        help: "maximum memory of the store on each node; empty: the node's limit",
+        help: "maximum memory of the store on each node; default: the node's limit",
       },
-      disk: { ...values.optionalSize, help: "maximum disk space, like --memory" },
+      disk: {
+        ...values.optionalSize,
+        help: "maximum disk space of the store on each node; default: the node's limit",
+      },
       expiry: {
         ...values.orNothing(values.erasing(values.duration(100))),
-        help: "how long the store lives after its last use; empty: 30s",
+        help: "how long the store lives after its last use; default: 30s",
       },
     }),
     ...SERVER_FLAGS,

@@ -16,7 +16,7 @@ export default command({
       },
       trimHistory: {
         ...values.SWITCH,
-        help: "confirm that the older versions of existing keys will be deleted; default: refuse a prefix that has keys",
+        help: "confirm that keys which already have this prefix may lose their older versions; without this flag, a prefix that has keys is refused",
       },
     }),
     ...CLIENT_FLAGS,

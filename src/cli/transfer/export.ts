@@ -25,13 +25,16 @@ const GZIP_ENDING = /\.gz$/i;
 const OTHER_PACKED_ENDING = /\.(zip|zst|xz|bz2|tgz)$/i;
 
 export default command({
-  operands: { "[FILE]": "file to create, as gzip if its name ends in .gz; - or none: stdout" },
+  operands: {
+    "[FILE]":
+      "file to create, as gzip if its name ends in .gz; without FILE or with -, write to stdout",
+  },
   flags: {
     ...typedFlags("Keys", {
       prefix: {
         ...values.anyText("PREFIX"),
         verbatim: true,
-        help: "export only keys with this prefix, and their actors' alarms; empty: all",
+        help: "export only keys with this prefix, and their actors' alarms; default: all",
       },
     }),
     ...BULK_CLIENT_FLAGS,

@@ -21,7 +21,7 @@ const HELD_ALARMS_WARNING =
 export default command({
   operands: {
     "[FILE]":
-      'output of "hedgerow export", "etcdctl get --prefix -w json" or "consul kv export"; - or none: stdin',
+      'output of "hedgerow export", "etcdctl get --prefix -w json" or "consul kv export"; without FILE or with -, read stdin',
   },
   flags: {
     ...typedFlags("Keys", {
@@ -31,15 +31,15 @@ export default command({
       },
       replace: {
         ...values.SWITCH,
-        help: "replace keys that exist, and after a complete import also restore its fired alarms and deleted actors; default: keep them",
+        help: "overwrite keys that exist, instead of keeping them; if this input was imported completely before, also bring back its alarms that have fired and its actors that were deleted since",
       },
       skipInvalid: {
         ...values.SWITCH,
-        help: "leave out entries that cannot be imported, such as binary values; default: write nothing",
+        help: "leave out entries that cannot be imported, such as binary values; without this flag, such an entry stops the import before it writes anything",
       },
       leaseTtl: {
         ...values.optionalTtl,
-        help: "lifetime of etcd's keys with a lease, 1s to 3650d; empty: such keys cannot be imported",
+        help: "let the keys that had a lease in etcd expire after this time, from 1s to 3650d; without this flag, such keys cannot be imported",
       },
     }),
     ...BULK_CLIENT_FLAGS,

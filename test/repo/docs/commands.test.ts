@@ -2,15 +2,15 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { Command } from "commander";
 import { declare, type CommandLine } from "../../../src/cli/command.ts";
-import { commandWords, findCommand } from "../../../src/cli/commands.ts";
+import { COMMANDS, commandWords, findCommand } from "../../../src/cli/commands.ts";
 import { flagName, resolveFlags } from "../../../src/cli/flag.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 
-/** The words that a shell would pass to the program, up to `|`, `>`, `;`, `&`, `)` or a comment. */
+/** The words that a shell would pass to the program, up to `|`, `<`, `>`, `;`, `&`, `)` or a comment. */
 function argumentsOf(line: string): string[] {
   const words: string[] = [];
-  const parts = /'([^']*)'|"((?:[^"\\]|\\.)*)"|([^\s'"|>;&)#]+)|(\s+)|(.)/g;
+  const parts = /'([^']*)'|"((?:[^"\\]|\\.)*)"|([^\s'"|<>;&)#]+)|(\s+)|(.)/g;
   let word: string | null = null;
   for (const [, single, double, bare, space, end] of line.matchAll(parts)) {
     if (end !== undefined) break;
@@ -36,8 +36,15 @@ async function documentedCommands(): Promise<{ page: string; line: string }[]> {
   return found;
 }
 
-test("every command in the docs is valid", async () => {
-  const commands = await documentedCommands();
+function helpExamples(): { page: string; line: string }[] {
+  return Object.values(COMMANDS)
+    .flatMap((entry) => [entry, ...("commands" in entry ? Object.values(entry.commands) : [])])
+    .flatMap(({ examples = [] }) => examples)
+    .map((example) => ({ page: "--help", line: `hedgerow ${example}` }));
+}
+
+test("every command in the docs and every example in the help is valid", async () => {
+  const commands = [...(await documentedCommands()), ...helpExamples()];
   expect(commands.length).toBeGreaterThan(30);
   for (const { page, line } of commands) {
     const typed = argumentsOf(line).slice(1);

@@ -37,6 +37,9 @@ export interface LeaseRequest extends Omit<PermitRequest, "grant" | "detached" |
   readonly waitMs: number | undefined;
 }
 
+/** Whether this node knows that the leader has the grant. */
+type GrantKind = "known" | "unknown";
+
 interface KnownGrant {
   readonly grant: string;
   /** By this node's clock. */
@@ -53,7 +56,11 @@ export class PermitLeases {
   /** The grants that a call at this node is requesting. */
   readonly #requested = new Set<string>();
   readonly #held: RenewedClaims;
-  readonly #renewer: PermitRenewer;
+  /**
+   * An unknown grant may be a try, for which the leader reads the store. It shares no request with the renewal of a
+   * known grant, which must succeed while those reads hang.
+   */
+  readonly #renewers: Readonly<Record<GrantKind, PermitRenewer>>;
 
   /** `acquireOnce` acquires a permit that this node does not renew, and returns the deadline by this node's clock. */
   constructor(
@@ -61,7 +68,7 @@ export class PermitLeases {
     private readonly acquireOnce: (request: PermitRequest, call: CallOptions) => Promise<number>,
   ) {
     this.#held = new RenewedClaims(options.runtime.clock);
-    this.#renewer = new PermitRenewer(options);
+    this.#renewers = { known: new PermitRenewer(options), unknown: new PermitRenewer(options) };
   }
 
   /** Number of permits that callers hold through this node. */
@@ -107,7 +114,7 @@ export class PermitLeases {
       try {
         const held = isKnown ? { ...claim, grant: known } : claim;
         const leaseMs =
-          (mayBeHeld ? await this.#renew(held, operation) : null) ??
+          (mayBeHeld ? await this.#renew(held, isKnown ? "known" : "unknown", operation) : null) ??
           (await this.#take(request, claim, operation, mayQueue));
         if (leaseMs !== null) return leaseMs;
       } catch (error) {
@@ -144,8 +151,8 @@ export class PermitLeases {
   }
 
   /** Renews a permit. Returns null if the leader does not know it. */
-  async #renew(claim: PermitClaim, operation: Operation): Promise<number | null> {
-    const heldUntil = await this.#renewer.renew(claim, operation);
+  async #renew(claim: PermitClaim, kind: GrantKind, operation: Operation): Promise<number | null> {
+    const heldUntil = await this.#renewers[kind].renew(claim, operation);
     if (heldUntil !== null) return this.#remember(claim, heldUntil);
     this.#forget(claim);
     return null;
@@ -179,7 +186,7 @@ export class PermitLeases {
       const found = await this.#find(claim, operation);
       if (found !== null && !isOfHold(found.grant, hold)) throw error;
       if (found === null || found.waiting) return null;
-      return await this.#renew({ ...claim, grant: found.grant }, operation);
+      return await this.#renew({ ...claim, grant: found.grant }, "known", operation);
     }
   }
 

@@ -9,7 +9,7 @@ import { keyOf } from "./local-permits.ts";
 
 const { renewPermits } = ClaimService.method;
 
-/** Renewals in progress from which further ones share requests. */
+/** Maximum renewals in progress with a request each. Further renewals share requests. */
 const MAX_SINGLE = 16;
 /** The leader may delay each response by half a second, for its reads of the rows. */
 const BATCH_LIMITS = { pending: 16, size: MAX_CLAIMS };

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, spyOn, test } from "b
 import { HedgerowError } from "../../../src/errors.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HAND_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 
@@ -293,6 +294,7 @@ test("many renewals at one node share requests to the leader, and each gets its 
   expect(outcomesOf(acquireAll())).toEqual(expected);
   expect(requests.mock.calls.length).toBeLessThan(20);
   requests.mockRestore();
+  outcomesOf([acquire(200)]);
   const { server } = leader.core.semaphores;
   const serve = server.serveRenew.bind(server);
   spyOn(server, "serveRenew").mockImplementation(async (request) => {
@@ -301,4 +303,24 @@ test("many renewals at one node share requests to the leader, and each gets its 
     throw new HedgerowError("store_failed", "failing on purpose");
   });
   expect(outcomesOf([...acquireAll(), acquire(200)])).toEqual([...expected, "store_failed"]);
+});
+
+test("while the leader's reads hang, tries of other semaphores delay no renewal of a held permit", () => {
+  let isHanging = false;
+  const store = changedStore({
+    semaphores: (semaphores) => ({
+      read: (...given) => (isHanging ? new Promise(() => {}) : semaphores.read(...given)),
+    }),
+  });
+  story = new SemaphoreStory({ store });
+  nodes = story.leaderFirst();
+  const [, second] = nodes;
+  const caller = new Caller("a", "same");
+  story.value(caller.acquire(0, second));
+  isHanging = true;
+  for (let i = 0; i < 20; i++) {
+    const request = { semaphore: `customer-${i}`, limit: 1, owner: "b", hold: "other", waitMs: 0 };
+    second.core.semaphores.leases.acquire(request, { timeoutMs: 10_000 }).catch(() => {});
+  }
+  expect(story.value(caller.acquire(0, second, 1_000))).toBeGreaterThan(HOLD_MS / 2);
 });

@@ -125,6 +125,10 @@ export class CallLimiter {
     return this.#waiting > 0;
   }
 
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
   startWaiting(): void {
     void this.#startNext();
   }

@@ -151,7 +151,7 @@ export class Callback {
       const restMs = operation.remainingMs();
       const hasWaited = HedgerowError.is(error, "overloaded") && restMs < waitMs / 2;
       if (!hasWaited) throw error;
-      // The delay keeps the sender from another attempt, which would end in a timeout.
+      // The service has not seen the message. The delay exceeds the sender's time, since a retry would end in `timeout`.
       const retryDelayMs = Math.ceil(restMs) + REPLY_MARGIN.maxMs;
       throw new RelayError(
         new HedgerowError("unavailable", `not started, ${problem()}`, { retryDelayMs }),

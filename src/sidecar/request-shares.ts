@@ -3,14 +3,17 @@ import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
-/** A queue holds at most this many requests for each free one. So one prefix's messages get 192 of 256, like its alarms. */
+/** A queue holds at most this many requests for each free request. So one prefix's messages get 192 of 256, like its alarms. */
 const HELD_PER_FREE = { messages: 3, alarms: 6 } as const;
+
+/** Bytes of the messages that may wait in a queue even while the other queues have taken the URL's limit. */
+const MIN_WAITING_BYTES = 1024 * 1024;
 
 /** The queue in which a request waits. */
 export interface RequestKind {
   /** The state prefix; empty for keys without a state, and for messages without a key. */
   readonly prefix: string;
-  /** The number of handlers that led to the message, or "alarm". Such a handler may hold a request while it waits. */
+  /** The number of handlers that led to the message, or "alarm". Those handlers may hold requests while they await it. */
   readonly depth: number | "alarm";
 }
 
@@ -21,7 +24,7 @@ interface Queue extends RequestKind {
 
 /** Limits the open requests to one URL. If several prefixes use it, the hanging requests of one leave some to the others. */
 export class RequestShares {
-  /** The queue that has started a request last is at the end. */
+  /** In the order of their last starts, so waiting queues take turns. */
   readonly #queues = new Map<string, Queue>();
   #held = 0;
   #hasStatelessKeys = false;
@@ -72,12 +75,26 @@ export class RequestShares {
   }
 
   #addQueue(kind: RequestKind): Queue {
-    const bounds = { ...SERVICE_BOUNDS, running: this.concurrency };
+    const maxWaitingBytes = (): number => this.#maxWaitingBytes(queue);
+    const bounds = {
+      ...SERVICE_BOUNDS,
+      running: this.concurrency,
+      get waitingBytes() {
+        return maxWaitingBytes();
+      },
+    };
     const mayStart = (): boolean => this.#mayStart(queue);
     const calls = new CallLimiter(this.clock, new AbortController().signal, bounds, mayStart);
     const queue: Queue = { ...kind, calls, held: 0 };
     this.#queues.set(nameOf(kind), queue);
     return queue;
+  }
+
+  /** All queues share one limit, so the node's memory does not grow with the number of prefixes. */
+  #maxWaitingBytes(queue: Queue): number {
+    const others = this.#queues.values().filter((each) => each !== queue);
+    const otherBytes = others.reduce((sum, { calls }) => sum + calls.waitingBytes, 0);
+    return Math.max(MIN_WAITING_BYTES, SERVICE_BOUNDS.waitingBytes - otherBytes);
   }
 
   #mayStart({ prefix, depth, held }: Queue): boolean {

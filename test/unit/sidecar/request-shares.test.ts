@@ -3,6 +3,8 @@ import { Operation } from "../../../src/runtime/operation.ts";
 import { type RequestKind, RequestShares } from "../../../src/sidecar/request-shares.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
+const MIB = 1024 * 1024;
+
 function sharesOf(concurrency: number, prefixes = ["a/", "b/"]) {
   const clock = new ManualClock();
   const shares = new RequestShares(clock, concurrency, () => prefixes);
@@ -53,4 +55,23 @@ test("with a single request, waiting prefixes take turns", async () => {
     await Bun.sleep(0);
   }
   expect(new Set(open.map(({ prefix }) => prefix)).size).toBe(3);
+});
+
+test("the waiting messages of many prefixes share one limit of bytes, and a small message of another still waits", async () => {
+  const clock = new ManualClock();
+  const prefixes = [..."abcdefgh"].map((name) => `${name}/`);
+  const shares = new RequestShares(clock, 1, () => prefixes);
+  let acceptedBytes = 0;
+  const send = (prefix: string, bytes: number): void => {
+    const operation = new Operation(clock, "test", {}, Infinity);
+    acceptedBytes += bytes;
+    shares
+      .run({ prefix, depth: 0 }, operation, bytes, () => new Promise(() => {}))
+      .catch(() => (acceptedBytes -= bytes));
+  };
+  send("a/", 0); // takes the only request
+  for (const prefix of prefixes) for (let i = 0; i < 100; i++) send(prefix, MIB);
+  for (let i = 0; i < 100; i++) send("", 1);
+  await Bun.sleep(0);
+  expect(acceptedBytes).toBe((64 + prefixes.length - 1) * MIB + 100);
 });

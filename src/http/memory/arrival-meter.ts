@@ -1,5 +1,5 @@
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BodyMeter, SMALL_BODY_BYTES, tooLargeError } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import { isOpen } from "../access/access.ts";
@@ -7,7 +7,9 @@ import { isOpen } from "../access/access.ts";
 /** Share of the budget for each kind of arriving requests. */
 const SHARE = 0.1;
 const LARGE_BYTES = 512 * 1024;
-const BATCH_CLAIMS = pathOf(HedgerowService.method.batchClaims);
+const WITH_RENEWALS: ReadonlySet<string> = new Set(
+  [HedgerowService.method.batchClaims, RunService.method.renewRuns].map(pathOf),
+);
 
 /** Bytes of the arriving requests, by kind. So neither large requests nor those of other methods keep out a batch of renewals. */
 export type ArrivingBytes = Record<"claims" | "medium" | "large", number>;
@@ -30,7 +32,7 @@ export class ArrivalMeter implements BodyMeter {
     if (isOpen(this.path)) throw tooLargeError("request", SMALL_BODY_BYTES);
     this.#setBytes(0); // a request is not refused for its own size
     if (length > LARGE_BYTES) this.#kind = "large";
-    else if (this.path === BATCH_CLAIMS) this.#kind = "claims";
+    else if (WITH_RENEWALS.has(this.path)) this.#kind = "claims";
     if (this.arriving[this.#kind] >= SHARE * this.memory.limit)
       throw this.memory.bulkRefusalError();
     this.#setBytes(length);

@@ -107,14 +107,17 @@ test("streams whose handlers do not read count with the server's buffer, and end
 test("stalled requests that pass a full node keep out no batch of renewals, and an arrived request counts no more", async () => {
   const { memory } = smallBudget();
   const arriving = { claims: 0, medium: 0, large: 0 };
-  const meterOf = (method: string) =>
-    new ArrivalMeter(memory, arriving, `/hedgerow.v1.HedgerowService/${method}`);
+  const meterOf = (method: string, service = "HedgerowService") =>
+    new ArrivalMeter(memory, arriving, `/hedgerow.v1.${service}/${method}`);
   const fill = (method: string, bytes: number) => () => {
     for (let i = 0; i < 100; i++) meterOf(method).countBody(bytes);
   };
   expect(fill("BatchClaims", MIB)).toThrow("short of memory");
   expect(fill("FinishDeliveries", 256 * KIB)).toThrow("short of memory");
   const stalledBytes = memory.used.bulk;
+  const runs = meterOf("RenewRuns", "RunService");
+  expect(() => runs.countBody(100 * KIB)).not.toThrow();
+  runs.release();
   for (const headers of [{ "content-length": `${100 * KIB}` }, {}]) {
     const request = new Request("http://node", {
       method: "POST",

@@ -1,4 +1,4 @@
-/** Microseconds of the table's order that share a range at first. */
+/** Initial width of a range, in microseconds of timestamps. It doubles whenever the ranges exceed their maximum. */
 const FIRST_WIDTH = 1_000_000;
 /** Maximum number of ranges, about 1 MiB. */
 const MAX_RANGES = 8_192;
@@ -72,7 +72,7 @@ export class ForgottenRanges {
     this.#rank(range);
   }
 
-  /** Of ranges that are due together the oldest comes first, so one page covers its neighbours. */
+  /** Updates `earliest`. If ranges are due together, the oldest comes first, so one page also covers the next ranges. */
   #rank(range: ForgottenRange): void {
     const { checkAt = Infinity, first = Infinity } = this.earliest ?? {};
     if (range.checkAt < checkAt || (range.checkAt === checkAt && range.first < first))

@@ -4,7 +4,7 @@ import type { Timeline } from "./timeline.ts";
 import { TtlReader, type TtlReaderOptions } from "./ttl-reader.ts";
 import { type TtlRow, TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 
-/** Memory for a schedule: about 110,000 short keys, and 25,000 ids. Where a scan finds forgotten ids, they get as much as keys. */
+/** Memory for a schedule: about 110,000 short keys, or 25,000 ids. On Spanner ids get as much as keys, since each refill scans all of them. */
 const SCHEDULE_BYTES = { keys: 32 * 1024 * 1024, ids: 8 * 1024 * 1024 } as const;
 /**
  * Maximum keys of a batch, and batches in flight. The committer divides a batch among its commits. The next batch is
@@ -57,8 +57,9 @@ export class TtlExpirer {
 
   /** Called with each due row that is written during the term. */
   add(version: TtlRow): void {
-    this.#reader.observe(version);
-    this.#schedule.add(version, this.#endOf(version));
+    const writtenAt = this.timeline.writtenAt(version.timestamp);
+    this.#reader.observe(version.timestamp, writtenAt);
+    this.#schedule.add(version, writtenAt + version.ttlMs);
     this.loop.runBy(this.#nextStepAt(COLLECT_MS));
   }
 

@@ -5,7 +5,7 @@ import { dueKey, duePrefix, parseDueRow } from "./due-rows.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import { ForgottenRanges } from "./forgotten-ranges.ts";
 import type { Timeline } from "./timeline.ts";
-import type { TtlRow, TtlSchedule } from "./ttl-schedule.ts";
+import type { TtlSchedule } from "./ttl-schedule.ts";
 
 /** Milliseconds before its time at which a forgotten version is read again. Ids may be late, and so need less memory. */
 const READ_AHEAD_MS = { usual: 30_000, rangeOfIds: 1_000 } as const;
@@ -64,8 +64,8 @@ export class TtlReader {
   get #nextRangeAt(): number {
     if (this.firstDueAt >= this.schedule.horizon) return Infinity;
     const { group, scansForChanges } = this.options;
-    const isBrief = group === "ids" && !scansForChanges;
-    return this.firstDueAt - READ_AHEAD_MS[isBrief ? "rangeOfIds" : "usual"];
+    const isRangeOfIds = group === "ids" && !scansForChanges;
+    return this.firstDueAt - READ_AHEAD_MS[isRangeOfIds ? "rangeOfIds" : "usual"];
   }
 
   startScan(): void {
@@ -73,10 +73,9 @@ export class TtlReader {
     this.#scan = new DueScan(this.term.store, "ttl", this.#observedUpTo, keyPrefix);
   }
 
-  /** Called for each row that is written during the term. */
-  observe({ timestamp }: TtlRow): void {
-    const offsetMs = this.timeline.writtenAt(timestamp) - timestamp / 1e3;
-    this.#maxOffsetMs = Math.max(this.#maxOffsetMs, offsetMs);
+  /** Called for each row that is written during the term. `writtenAt` is its moment on the timeline. */
+  observe(timestamp: number, writtenAt: number): void {
+    this.#maxOffsetMs = Math.max(this.#maxOffsetMs, writtenAt - timestamp / 1e3);
     this.#observedUpTo = Math.max(this.#observedUpTo, timestamp);
   }
 
@@ -112,7 +111,7 @@ export class TtlReader {
     this.#isFirstScan = false;
   }
 
-  /** A page starts after a key, so the first key after the ids needs a lookup. */
+  /** Continues the scan after the ids. The next page omits the key `__calls0` itself, so this method looks it up. */
   async #skipIds(scan: DueScan<"ttl">): Promise<void> {
     const entry = await this.term.readRow(dueKey("ttl", PAST_CALL_ROWS));
     const row = entry && parseDueRow(entry);
@@ -122,7 +121,7 @@ export class TtlReader {
     this.#hasSkippedIds = true;
   }
 
-  /** Has the recent rows read as soon as the scan turns out to be long. */
+  /** Once the scan has exceeded one page, adds the table's last 30 s as a range that is due now. */
   #addRecentRange(scannedRows: number): void {
     const wasLong = this.#scannedRows >= PAGE.count;
     this.#scannedRows += scannedRows;
@@ -144,7 +143,7 @@ export class TtlReader {
     }
   }
 
-  /** Both values are upper bounds. The timeline's error grows with the age, and the offset's only if a clock jumps. */
+  /** The earlier of two upper bounds. The timeline's error grows with the row's age, and the offset's error only if a clock jumps. */
   #writtenAt(timestamp: number): number {
     return Math.min(this.timeline.writtenAt(timestamp), timestamp / 1e3 + this.#maxOffsetMs);
   }

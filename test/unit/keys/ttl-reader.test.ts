@@ -27,7 +27,7 @@ async function lateMsAfterMonth(jumpMs: number): Promise<number> {
   const reader = new TtlReader(term, timeline, schedule, { group: "ids", scansForChanges: false });
   for (let now = STEP_MS; now <= writtenAt + MONTH_MS; now += STEP_MS) {
     timeline.observe(timeAt(now), now);
-    if (now === writtenAt) reader.observe({ ...id, timestamp });
+    if (now === writtenAt) reader.observe(timestamp, timeline.writtenAt(timestamp));
   }
   reader.forget(timestamp, writtenAt + MONTH_MS);
   expect(timeline.writtenAt(timestamp) - writtenAt).toBeGreaterThan(60_000);

@@ -64,7 +64,7 @@ export class AlarmSlots {
     const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
     if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
     if (!isRetry) return true;
-    // The most slots that the prefix could hold beside the other prefixes.
+    // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
     const capacity = Math.min(
       limit,
       Math.ceil(((held + free) * HELD_PER_FREE) / (HELD_PER_FREE + 1)),

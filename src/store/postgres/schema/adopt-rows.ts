@@ -53,7 +53,7 @@ export async function adoptRows(
 }
 
 /**
- * Ends the claims in batches, which leaves next to none for the statement that changes the origin. Each batch locks the origin's
+ * Ends the claims in batches, so the statement that changes the origin has few rows left to update. Each batch locks the origin's
  * row, and requires its old value. So it never ends a claim that was made after another node's start.
  */
 async function endClaims(

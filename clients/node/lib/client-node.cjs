@@ -6482,6 +6482,9 @@ class CallLimiter {
   get hasWaiting() {
     return this.#waiting > 0;
   }
+  get waitingBytes() {
+    return this.#waitingBytes;
+  }
   startWaiting() {
     this.#startNext();
   }

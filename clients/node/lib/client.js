@@ -6178,6 +6178,9 @@ class CallLimiter {
   get hasWaiting() {
     return this.#waiting > 0;
   }
+  get waitingBytes() {
+    return this.#waitingBytes;
+  }
   startWaiting() {
     this.#startNext();
   }

@@ -7,11 +7,14 @@ import {
   type Case,
   type CaseResult,
   runCase,
+  type ScriptedBenchmark,
   type Verdict,
 } from "./harness/harness.ts";
 import { machine, machineLine, table, verdictLine } from "./harness/report.ts";
 
-type Benchmarks = Readonly<Record<string, () => Promise<{ benchmark: Benchmark }>>>;
+type Benchmarks = Readonly<
+  Record<string, () => Promise<{ benchmark: Benchmark | ScriptedBenchmark }>>
+>;
 
 /** Loaded when needed, since a machine may lack the programs of some benchmarks. */
 const BENCHMARKS: Benchmarks = {
@@ -34,6 +37,7 @@ const BENCHMARKS: Benchmarks = {
   semaphore: () => import("./cases/semaphore.ts"),
   gossip: () => import("./cases/gossip.ts"),
   scale: () => import("./cases/scale/scale.ts"),
+  growth: () => import("./cases/growth/growth.ts"),
   many: () => import("./cases/many.ts"),
   shard: () => import("./cases/shard.ts"),
   codec: () => import("./cases/codec.ts"),
@@ -69,6 +73,7 @@ const ON_POSTGRES: Benchmarks = {
   owners: () => import("./cases/postgres/owners.ts"),
   schedule: () => import("./cases/postgres/schedule.ts"),
   states: () => import("./cases/postgres/states.ts"),
+  growth: () => import("./cases/growth/growth.ts"),
 };
 
 const STORES: Readonly<Record<string, Benchmarks>> = {
@@ -106,6 +111,15 @@ function chosen(names: readonly string[], store: string): [string, Benchmarks[st
   });
 }
 
+/** Returns the titles that match all texts. Throws if there is none. */
+function chosenTitles(titles: readonly string[], texts: readonly string[]): string[] {
+  const wanted = titles.filter((title) =>
+    texts.every((text) => text.split("|").some((part) => title.includes(part))),
+  );
+  if (wanted.length > 0) return wanted;
+  throw new Error(`--case ${texts.join(" --case ")}: there are ${titles.join("; ")}`);
+}
+
 /** Returns the cases whose titles match all texts, with only the named ones of their optional contenders. */
 function chosenCases(
   { cases }: Benchmark,
@@ -116,13 +130,11 @@ function chosenCases(
   if (against !== undefined && added.length > 0)
     throw new Error("--against measures one other contender: omit --with");
   const optional = against === undefined ? added : [against];
-  const wanted = cases.filter(({ title }) =>
-    texts.every((text) => text.split("|").some((part) => title.includes(part))),
+  const titles = chosenTitles(
+    cases.map(({ title }) => title),
+    texts,
   );
-  if (wanted.length === 0) {
-    const titles = cases.map(({ title }) => title).join("; ");
-    throw new Error(`--case ${texts.join(" --case ")}: there are ${titles}`);
-  }
+  const wanted = cases.filter(({ title }) => titles.includes(title));
   const offered = wanted.flatMap(({ contenders }) =>
     contenders.filter(({ isOptional }, i) => (against === undefined ? isOptional : i > 0)),
   );
@@ -164,7 +176,7 @@ function positive(text: string, flag: string): number {
 /** Throws unless exactly one benchmark is chosen, and that one draws a picture. */
 async function requirePicture(benchmarks: readonly [string, Benchmarks[string]][]): Promise<void> {
   const loaded = await Promise.all(benchmarks.map(([, load]) => load()));
-  if (loaded.length === 1 && loaded[0]?.benchmark.picture !== undefined) return;
+  if (loaded.length === 1 && "picture" in (loaded[0]?.benchmark ?? {})) return;
   throw new Error("--picture: only the benchmark client draws one: run it alone");
 }
 
@@ -196,11 +208,21 @@ async function main(): Promise<void> {
     if (!flags.json) console.log(text);
   };
   print(machineLine(machine(), options));
-  const results: { name: string; cases: CaseResult[]; targets: Verdict[] }[] = [];
+  const results: { name: string; cases: readonly object[]; targets: readonly Verdict[] }[] = [];
   for (const [name, load] of benchmarks) {
     const { benchmark } = await load();
-    if (flags["keep-servers"] && !benchmark.mayKeepServers)
+    if (flags["keep-servers"] && ("run" in benchmark || !benchmark.mayKeepServers))
       throw new Error(`--keep-servers: ${name} needs new servers for each case: omit the flag`);
+    if ("run" in benchmark) {
+      if (flags.with.length > 0 || flags.against !== undefined)
+        throw new Error(`${name} has no other contenders: omit --with and --against`);
+      const titles = chosenTitles(benchmark.titles, flags.case);
+      print(`\n${name}: ${benchmark.summary}; one run of each size`);
+      const result = await benchmark.run(titles, print);
+      results.push({ name, ...result });
+      for (const target of result.targets) print(`\n${verdictLine(target)}`);
+      continue;
+    }
     await using keptServers = new AsyncDisposableStack();
     const caseOptions = {
       ...options,

@@ -65,6 +65,18 @@ export interface Benchmark {
   picture?(results: readonly CaseResult[]): string;
 }
 
+/** A benchmark that compares no contenders in rounds. It runs its cases by itself. */
+export interface ScriptedBenchmark {
+  readonly summary: string;
+  /** The titles of its cases. */
+  readonly titles: readonly string[];
+  /** Runs the cases with these titles, and prints their tables. */
+  run(
+    titles: readonly string[],
+    print: (text: string) => void,
+  ): Promise<{ readonly cases: readonly object[]; readonly targets: readonly Verdict[] }>;
+}
+
 export interface Spread {
   readonly median: number;
   readonly min: number;

@@ -85,6 +85,17 @@ export async function peakMemoryMb({ pid }: Pick<Subprocess, "pid">): Promise<nu
   return (Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
 }
 
+export interface Handles {
+  readonly descriptors: number;
+  readonly threads: number;
+}
+
+/** The open file descriptors and the threads of a process. Needs Linux. */
+export async function handlesOf({ pid }: Pick<Subprocess, "pid">): Promise<Handles> {
+  const count = async (folder: string) => (await readdir(`/proc/${pid}/${folder}`)).length;
+  return { descriptors: await count("fd"), threads: await count("task") };
+}
+
 /** Processor time of all threads of a process since its start, in µs. NaN on other systems than Linux. */
 export async function processorTimeUs({ pid }: Pick<Subprocess, "pid">): Promise<number> {
   if (process.platform !== "linux") return Number.NaN;

@@ -147,6 +147,12 @@ export class PostgresServer implements AsyncDisposable {
     return `127.0.0.1:${this.port}`;
   }
 
+  /** Id of the server's first process, which starts the others. */
+  get pid(): number {
+    if (this.#child === null) throw new Error("PostgreSQL does not run");
+    return this.#child.pid;
+  }
+
   get url(): string {
     return `postgres://postgres@${this.host}/postgres`;
   }
@@ -224,8 +230,7 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Signals the server's first process before the others, since it starts them. */
   #signalAll(signal: string): void {
-    const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error("PostgreSQL does not run");
+    const { pid } = this;
     Bun.spawnSync(["kill", signal, `${pid}`]);
     Bun.spawnSync(["pkill", signal, "-P", `${pid}`]);
   }

@@ -250,7 +250,7 @@ export const CHANGE_RULES: readonly ChangeRule[] = [
     tests: ["repo/docs/*", "process/{pod-examples,sidecar,subscriptions}", "unit/sidecar/examples"],
   },
   { paths: ["deploy/**"], tests: ["repo/deploy/*", "repo/docs/operate", PAGE_CHECKS] },
-  { paths: ["bench/**"], tests: ["repo/bench/*"] },
+  { paths: ["bench/**"], tests: ["repo/bench/*", "interop/idle-items"] },
   { paths: ["test/**"] },
 ];
 

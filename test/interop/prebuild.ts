@@ -2,6 +2,7 @@
 // then find their binaries current, and no compiler runs beside them. Without it each test builds what it needs.
 import { join } from "node:path";
 import { $ } from "bun";
+import { DRIVERS as GROWTH_DRIVERS } from "../../bench/cases/growth/things.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
 import { RELEASE_0BEBC475, RELEASE_32E72245, RELEASES } from "../kit/released.ts";
@@ -41,4 +42,5 @@ for (const prepare of drivers.flatMap((each) => Object.values(each))) await inFo
 for (const release of [undefined, RELEASE_32E72245]) await preparePrograms(release);
 for (const release of [undefined, RELEASE_0BEBC475]) await buildGoCaller(release);
 await buildGoProgram(here("go/default-zone.go"));
+await GROWTH_DRIVERS.Go(join(import.meta.dir, "../.."));
 await $`${process.execPath} ${here("../repo/docs/go-programs.ts")}`;

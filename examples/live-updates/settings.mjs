@@ -1,4 +1,4 @@
-// A live settings page. Open http://127.0.0.1:3000 in two tabs, and save a setting in one of them.
+// A live settings page. Open http://127.0.0.1:3000 in two tabs, and save a setting in one of them. An argument gives another port.
 import { EventEmitter } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
@@ -24,7 +24,9 @@ const PAGE = `<!doctype html>
   listen();
 </script>`;
 
-const cluster = connect("http://127.0.0.1:9090", { closeOnSignal: true });
+// The nodes of `hedgerow dev`. If one fails, the client goes on at the next.
+const NODES = ["http://127.0.0.1:9090", "http://127.0.0.1:9091", "http://127.0.0.1:9092"];
+const cluster = connect(NODES, { closeOnSignal: true });
 const changes = new EventEmitter().setMaxListeners(0);
 const settings = await cluster.mirror("settings/", { onChange: () => changes.emit("change") });
 
@@ -63,4 +65,4 @@ createServer(async (request, response) => {
     console.error(error);
     response.writeHead(500).end();
   }
-}).listen(3000, "127.0.0.1");
+}).listen(Number(process.argv[2] ?? 3000), "127.0.0.1");

@@ -28,8 +28,8 @@ class SchedulePod implements AsyncDisposable {
   #answer = Promise.withResolvers<unknown>();
   readonly started = this.#answer.promise;
 
-  constructor(root: string, store: string) {
-    const argv = [root, store, `${SCHEDULES}`, `${PERIOD_MS}`];
+  constructor(root: string, store: string, offsetMs: number) {
+    const argv = [root, store, `${SCHEDULES}`, `${PERIOD_MS}`, `${offsetMs}`];
     this.#child = Bun.spawn([process.execPath, PROGRAM, ...argv], {
       stdio: ["ignore", "ignore", "inherit"],
       ipc: (message) => this.#answer.resolve(message),
@@ -49,8 +49,9 @@ class SchedulePod implements AsyncDisposable {
   }
 }
 
-async function measure(pods: readonly SchedulePod[]): Promise<Sample> {
-  const due = Math.ceil(Date.now() / PERIOD_MS) * PERIOD_MS;
+async function measure(pods: readonly SchedulePod[], offsetMs: number): Promise<Sample> {
+  await Promise.all(pods.map((pod) => pod.report(0))); // the CPU time counts from here
+  const due = Math.ceil((Date.now() - offsetMs) / PERIOD_MS) * PERIOD_MS + offsetMs;
   await Bun.sleep(due + PERIOD_MS - REPORT_MS - Date.now());
   const reports = await Promise.all(pods.map((pod) => pod.report(due)));
   const ran = reports.flatMap((report) => report.ran);
@@ -70,10 +71,15 @@ async function startPods(open: () => Promise<Database>, release?: Release): Prom
     await release.extract(root);
   }
   const { url } = stack.use(await open());
-  const pods = Array.from({ length: PODS }, () => stack.use(new SchedulePod(root, url)));
+  // Both contenders run all the time, so their jobs must not be due together.
+  const offsetMs = release ? PERIOD_MS / 2 : 0;
+  const pods = Array.from({ length: PODS }, () => stack.use(new SchedulePod(root, url, offsetMs)));
   await Promise.all(pods.map(({ started }) => started));
   const opened = stack.move();
-  return { measure: () => measure(pods), [Symbol.asyncDispose]: () => opened.disposeAsync() };
+  return {
+    measure: () => measure(pods, offsetMs),
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+  };
 }
 
 export function scheduleBenchmark(open: () => Promise<Database>): Benchmark {

@@ -1,4 +1,4 @@
-// A pod with many schedules that are due together: `bun schedule-pod.ts ROOT STORE COUNT PERIOD_MS`. It runs the library
+// A pod with many schedules that are due together: `bun schedule-pod.ts ROOT STORE COUNT PERIOD_MS OFFSET_MS`. It runs the library
 // in the folder ROOT, and answers each message, a due time, with its `PodReport`.
 import type * as library from "../../src/index.ts";
 
@@ -11,15 +11,15 @@ export interface PodReport {
   readonly cpuMs: number;
 }
 
-const [root = "", store = "", count = "", period = ""] = process.argv.slice(2);
+const [root = "", store = "", count = "", period = "", offset = ""] = process.argv.slice(2);
 const { Hedgerow }: typeof library = await import(`${root}/src/index.ts`);
-const periodMs = Number(period);
+const [periodMs, offsetMs] = [Number(period), Number(offset)];
 
 // Cron expressions count minutes. The real call stays for its cost.
 const realParse = Bun.cron.parse;
 const parse = (cron: string, after: number, options?: Bun.CronOptions) => {
   realParse(cron, after, options);
-  return new Date((Math.floor(after / periodMs) + 1) * periodMs);
+  return new Date((Math.floor((after - offsetMs) / periodMs) + 1) * periodMs + offsetMs);
 };
 Object.assign(Bun.cron, { parse });
 

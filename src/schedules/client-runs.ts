@@ -56,6 +56,11 @@ export interface LeasedRun {
   readonly heldForMs: number;
 }
 
+export interface RunRenewal {
+  readonly heldForMs: number;
+  readonly isTimedOut: boolean;
+}
+
 /**
  * Serves the attempts that clients run. A `ScheduleWorker` starts each attempt, and the client then renews the
  * schedule's lock. Only the rows have the attempt's state, so any node accepts its renewals and its result.
@@ -115,7 +120,7 @@ export class ClientRuns {
   }
 
   /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
-  async renew(name: string, token: string, call: CallOptions) {
+  async renew(name: string, token: string, call: CallOptions): Promise<RunRenewal> {
     const { runtime, locks } = this.parts;
     const known = this.#running.get(name);
     // Before its timeout an attempt ends with its lock, so the renewal itself fails then.
@@ -131,6 +136,25 @@ export class ClientRuns {
       });
     this.#host(name, token);
     return { heldForMs, isTimedOut };
+  }
+
+  /** Returns the renewal or error of each attempt within `waitMs`, so a stuck renewal fails no other. */
+  async renewAll(
+    runs: readonly { readonly name: string; readonly token: string }[],
+    waitMs: number,
+    call: CallOptions,
+  ): Promise<(RunRenewal | HedgerowError)[]> {
+    const late = Promise.withResolvers<HedgerowError>();
+    const timer = this.parts.runtime.clock.schedule(waitMs, () =>
+      late.resolve(new HedgerowError("timeout", "the run was not renewed in time: call again")),
+    );
+    const results = await Promise.all(
+      runs.map(({ name, token }) =>
+        Promise.race([this.renew(name, token, call).catch(HedgerowError.from), late.promise]),
+      ),
+    );
+    timer.cancel();
+    return results;
   }
 
   /**

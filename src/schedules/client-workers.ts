@@ -4,6 +4,8 @@ import { type ScheduleParts, ScheduleWorker } from "./schedule-worker.ts";
 
 /** Maximum workers without a call. A worker that is forgotten costs its next call three reads. */
 const MAX_IDLE = 10_000;
+/** Milliseconds for which a client still counts as waiting after a shared wait. It sends the next one within 100 ms. */
+export const SHARED_WAIT_GAP_MS = 300;
 
 interface Entry {
   readonly worker: ScheduleWorker;
@@ -11,6 +13,8 @@ interface Entry {
   calls: number;
   /** End of the last call, by the monotonic clock. */
   askedAt: number;
+  /** Whether the last call was a wait for many schedules. */
+  wasShared: boolean;
 }
 
 /** A worker that a call uses until it disposes of this. */
@@ -30,23 +34,27 @@ export class ClientWorkers {
 
   constructor(private readonly parts: ScheduleParts) {}
 
-  use(definition: ScheduleDefinition): UsedWorker {
+  use(definition: ScheduleDefinition, { isShared = false } = {}): UsedWorker {
     const entry =
       this.#entriesOf(definition.name).find(({ worker }) =>
         isSame(worker.definition, definition),
       ) ?? this.#add(definition);
     entry.calls++;
     this.#idle.delete(entry);
-    return { worker: entry.worker, [Symbol.dispose]: () => this.#leave(entry) };
+    return { worker: entry.worker, [Symbol.dispose]: () => this.#leave(entry, isShared) };
   }
 
   wake(name: string): void {
     for (const { worker } of this.#entriesOf(name)) worker.wake();
   }
 
-  /** Whether a client waits at this node for a run of the schedule. */
+  /** Whether a client waits at this node for a run of the schedule, or may be between two shared waits. */
   hasWaiter(name: string): boolean {
-    return this.#entriesOf(name).some(({ calls }) => calls > 0);
+    const now = this.parts.runtime.clock.now();
+    return this.#entriesOf(name).some(
+      ({ calls, askedAt, wasShared }) =>
+        calls > 0 || (wasShared && now - askedAt < SHARED_WAIT_GAP_MS),
+    );
   }
 
   /** Milliseconds since a client has asked this node for a run by these times: 0 while one waits, undefined if none has. */
@@ -64,12 +72,14 @@ export class ClientWorkers {
 
   #add(definition: ScheduleDefinition): Entry {
     this.parts.monitor.onDeclared(definition);
-    const entry = { worker: new ScheduleWorker(definition, "", this.parts), calls: 0, askedAt: 0 };
+    const worker = new ScheduleWorker(definition, "", this.parts);
+    const entry = { worker, calls: 0, askedAt: 0, wasShared: false };
     this.#byName.set(definition.name, [...this.#entriesOf(definition.name), entry]);
     return entry;
   }
 
-  #leave(entry: Entry): void {
+  #leave(entry: Entry, isShared: boolean): void {
+    entry.wasShared = isShared;
     entry.askedAt = this.parts.runtime.clock.now();
     if (--entry.calls > 0) return;
     this.#idle.add(entry);

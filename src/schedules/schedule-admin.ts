@@ -8,6 +8,7 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "../api/schedules.ts";
+import { SHARED_WAIT_GAP_MS } from "./client-workers.ts";
 import { hasLegacyLease } from "./older-releases.ts";
 import { beginPause, endPause, isPaused, withPauseChange } from "./schedule-pause.ts";
 import { type FencedWrite, RECENT_RUNS } from "./schedule-rows.ts";
@@ -38,7 +39,7 @@ const LOCK_WAIT_MS = 1_000;
 /** Milliseconds within which a process must begin a requested run. */
 const BEGIN_WITHIN_MS = 5_000;
 /** Milliseconds after which a deletion asks the members again. The end of a client's wait may arrive after its deletion. */
-const ASK_AGAIN_MS = 200;
+const ASK_AGAIN_MS = 200 + SHARED_WAIT_GAP_MS;
 /** Back-off between reads of the state, in milliseconds. */
 const POLL_MS = { first: 10, longest: 500 };
 

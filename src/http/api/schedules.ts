@@ -1,12 +1,16 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { durationFromMs, durationMs, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import {
+  type Duration,
+  durationFromMs,
+  durationMs,
+  timestampFromDate,
+} from "@bufbuild/protobuf/wkt";
 import type { ClientWaits } from "../../claim-admin/client-waits.ts";
-import { HedgerowError, messageOf, usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import {
   type AcquireRunRequest,
   type FinishRunRequest,
   HedgerowService,
-  type RenewRunRequest,
   type RunRenewalSchema,
   RunService,
   type RunStatusSchema,
@@ -16,13 +20,14 @@ import type { RunResult } from "../../portable/call-job.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { RunInfo, ScheduleInfo } from "../../api/schedules.ts";
+import type { RunRenewal } from "../../schedules/client-runs.ts";
 import { defineSchedule, type ScheduleDefinition } from "../../schedules/schedule-definition.ts";
 import { runInfo } from "../../schedules/schedule-state.ts";
 import type { Schedules } from "../../schedules/schedules.ts";
 
 const { method } = HedgerowService;
 
-/** Share of a call's timeout for which AcquireRun waits at most. The rest is left to begin the run. */
+/** Share of a call's timeout for which the call waits at most. The rest is left to begin a run, and to respond. */
 const MAX_WAIT_SHARE = 0.8;
 /** Share of that timeout after which it begins no attempt, since the response could come too late. */
 const MAX_BEGIN_SHARE = 0.85;
@@ -39,10 +44,6 @@ export function scheduleRoutes(
     const fields = { due: run.time.toISOString(), attempt: run.attempt, caller: callerOf(call) };
     const outcome = run.outcome ?? undefined;
     schedules.monitor.log(name, ["info", message, { ...fields, outcome }]);
-  };
-  const renew = async ({ name, token }: RenewRunRequest, limits: CallOptions) => {
-    const { heldForMs, isTimedOut } = await schedules.clients.renew(name, token, limits);
-    return { lease: durationFromMs(heldForMs), timedOut: isTimedOut };
   };
   return [
     serve(method.schedules, async (_, call) => ({
@@ -80,12 +81,17 @@ export function scheduleRoutes(
       const waitMs = MAX_WAIT_SHARE * call.timeoutMs;
       return { due: await schedules.clients.awaitDue(wanted, waitMs, limitsOf(call)) };
     }),
-    serve(method.renewRun, (request, call) => renew(request, limitsOf(call))),
+    serve(method.renewRun, async ({ name, token }, call) =>
+      renewalToWire(await schedules.clients.renew(name, token, limitsOf(call))),
+    ),
     serve(RunService.method.renewRuns, async ({ runs }, call) => {
       checkCount("runs", runs);
-      const limits = limitsOf(call);
+      const waitMs = MAX_WAIT_SHARE * call.timeoutMs;
+      const results = await schedules.clients.renewAll(runs, waitMs, limitsOf(call));
       return {
-        renewals: await Promise.all(runs.map((run) => renew(run, limits).catch(failedRenewal))),
+        renewals: results.map((result) =>
+          result instanceof HedgerowError ? failedRenewal(result) : renewalToWire(result),
+        ),
       };
     }),
     serve(method.finishRun, async (request, call) => {
@@ -108,8 +114,12 @@ function checkCount(field: string, { length }: readonly unknown[]): void {
     throw usageError(`${field} has ${length} entries: give 1 to ${MAX_ITEMS} in each call`);
 }
 
-function failedRenewal(error: unknown): MessageInitShape<typeof RunRenewalSchema> {
-  return { lost: HedgerowError.is(error, "claim_lost"), error: messageOf(error) };
+function renewalToWire(renewal: RunRenewal): { lease: Duration; timedOut: boolean } {
+  return { lease: durationFromMs(renewal.heldForMs), timedOut: renewal.isTimedOut };
+}
+
+function failedRenewal(error: HedgerowError): MessageInitShape<typeof RunRenewalSchema> {
+  return { lost: error.code === "claim_lost", error: error.message };
 }
 
 function definitionOf(request: AcquireRunRequest): ScheduleDefinition {

@@ -1,5 +1,9 @@
 // What a node does for clients with many schedules.
 import { expect, spyOn, test } from "bun:test";
+import type { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import { RunService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { scheduleRoutes } from "../../../src/http/api/schedules.ts";
+import type { PeerRoute, ServedCall } from "../../../src/rpc/port.ts";
 import type { ClientRuns, LeasedRun, RunRequest } from "../../../src/schedules/client-runs.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
 import { MINUTE_MS, ScheduleStory } from "./schedule-story.ts";
@@ -119,6 +123,43 @@ test("a deletion succeeds if the end of a client's wait arrives just after it", 
   story.anyNode.machine.schedule(100, () => end.abort());
   story.value(admin.delete("job"));
   expect([story.value(waiting), story.value(admin.list())]).toEqual([[], []]);
+});
+
+test("a schedule cannot be deleted between two shared waits of its client", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const { admin } = story.follower().core.schedules;
+  const end = new AbortController();
+  const wanted = [requestFor("job"), requestFor("ended")];
+  void a.awaitDue(wanted, 20_000, { signal: end.signal }).catch(() => []);
+  story.pass(1_000);
+  end.abort();
+  story.anyNode.machine.schedule(100, () => void a.awaitDue(wanted.slice(0, 1), 20_000, {}));
+  expect(story.outcome(admin.delete("job")).error?.code).toBe("taken");
+  story.value(admin.delete("ended"));
+});
+
+test("if one renewal is stuck, RenewRuns returns the others before its timeout", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a] = clientsOf(story);
+  const { core } = story.settledLeader();
+  const grants = acquireEach(a, 2);
+  story.until("2 grants", MINUTE_MS, () => grants.size === 2);
+  spyOn(core.locks.leases, "renew").mockImplementationOnce(() => new Promise(() => {}));
+  const { handle } = scheduleRoutes(core.schedules, {} as ClientWaits, () => "").find(
+    ({ method }) => method === RunService.method.renewRuns,
+  ) as PeerRoute;
+  const runs = Array.from(grants, ([name, { token }]) => ({ name, token }));
+  const call = { timeoutMs: 4_000, signal: new AbortController().signal } as ServedCall;
+  let response: unknown;
+  void handle({ runs }, call).then((given) => (response = given));
+  story.pass(3_500);
+  expect(response).toMatchObject({
+    renewals: [
+      { lost: false, error: expect.stringContaining("not renewed in time") },
+      { lease: { seconds: expect.any(BigInt) } },
+    ],
+  });
 });
 
 test.each([0, 1])(

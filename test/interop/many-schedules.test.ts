@@ -56,6 +56,52 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
   );
 
   test(
+    "if the token's scope loses a name, the other schedules still share their waits, and the name returns with the scope",
+    async () => {
+      await using proxy = await proxyBefore(BINARY);
+      const driver = new JobDriver(
+        commandOf(language),
+        proxy.url,
+        0,
+        ["idle-", 20, "@yearly"],
+        ["job-", 1, "@every 1s"],
+        ["foreign-", 1, "@yearly"],
+      );
+      const isShared = (name: string) => proxy.awaitedTogether.has(name);
+      await until("the name is in a shared wait", () => isShared("foreign-0"), PATIENCE_MS);
+      proxy.nameOutsideScope = "foreign-0";
+      await until("its own call is refused", () => proxy.refused.AcquireRun, PATIENCE_MS);
+      const refusedWaits = proxy.refused.AwaitRuns ?? 0;
+      expect(refusedWaits).toBeGreaterThan(0);
+      const runCount = () => driver.process.stdout.split("began job-0").length;
+      const earlier = runCount();
+      proxy.awaitedTogether.clear();
+      await until("another job runs twice", () => runCount() >= earlier + 2, PATIENCE_MS);
+      await until("the others share a wait", () => isShared("job-0"), PATIENCE_MS);
+      expect(proxy.refused.AwaitRuns).toBe(refusedWaits);
+      proxy.nameOutsideScope = null;
+      await until("the name is in a shared wait again", () => isShared("foreign-0"), PATIENCE_MS);
+    },
+    2 * PATIENCE_MS,
+  );
+
+  test(
+    "behind a proxy without a route to RunService, each schedule waits and renews by itself",
+    async () => {
+      await using proxy = await proxyBefore(BINARY);
+      proxy.lacksRunService = true;
+      const group = ["job-", 24, "@every 2s"] as const;
+      const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, group);
+      const allRun = () => driver.begun.size === 24 && proxy.renewedAlone.size === 24;
+      await until("all jobs run", allRun, PATIENCE_MS);
+      expect(proxy.refused.RenewRuns).toBeGreaterThan(0);
+      expect(driver.troubles).toEqual([]);
+      expect(driver.process.stderr).toBe("");
+    },
+    2 * PATIENCE_MS,
+  );
+
+  test(
     "at a node of the last release, each schedule waits and renews by itself",
     async () => {
       await using proxy = await proxyBefore(await LAST_RELEASE.binary());

@@ -1,10 +1,11 @@
 import {
   AwaitRunsRequestSchema,
   AcquireRunResponseSchema,
+  ErrorDetailSchema,
   RenewRunRequestSchema,
   RenewRunsRequestSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 
 /** A proxy before one node, which counts the unary calls of schedules. */
 export class CountingProxy implements AsyncDisposable {
@@ -18,6 +19,12 @@ export class CountingProxy implements AsyncDisposable {
   readonly awaitedTogether = new Set<string>();
   /** Number of the next responses with an attempt that the proxy replaces by an error. */
   grantsToLose = 0;
+  /** Whether the proxy has no route to RunService, and responds with 404. */
+  lacksRunService = false;
+  /** The proxy refuses each call with this name, as a node does if the token's scope lacks it. */
+  nameOutsideScope: string | null = null;
+  /** Calls that the proxy has refused, by method. */
+  readonly refused: Record<string, number> = {};
   readonly #server = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
@@ -48,6 +55,11 @@ export class CountingProxy implements AsyncDisposable {
   async #forward(method: string, request: Request): Promise<Response> {
     const { headers, signal } = request;
     const body = await request.bytes();
+    const refusal = this.#refusalOf(request.url, body);
+    if (refusal !== null) {
+      this.refused[method] = (this.refused[method] ?? 0) + 1;
+      return refusal;
+    }
     if (method === "AwaitRuns") {
       for (const { name } of fromBinary(AwaitRunsRequestSchema, body).schedules)
         this.awaitedTogether.add(name);
@@ -70,6 +82,18 @@ export class CountingProxy implements AsyncDisposable {
     if (!isGrant || this.grantsToLose === 0) return new Response(bytes, passed);
     this.grantsToLose--;
     return new Response(null, { status: 502 });
+  }
+
+  #refusalOf(url: string, body: Uint8Array): Response | null {
+    if (this.lacksRunService && url.includes(".RunService/"))
+      return new Response("404 page not found", { status: 404 });
+    const key = this.nameOutsideScope;
+    if (key === null || !Buffer.from(body).includes(key)) return null;
+    const detail = create(ErrorDetailSchema, { code: "forbidden", key });
+    const value = toBinary(ErrorDetailSchema, detail).toBase64();
+    const details = [{ type: ErrorDetailSchema.typeName, value }];
+    const error = { code: "permission_denied", message: "outside the scope", details };
+    return Response.json(error, { status: 403 });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -115,7 +115,10 @@ func (r *runRenewals) send(queued []*queuedRenewal, queuedAt time.Time) {
 	defer r.mu.Unlock()
 	r.wasSlow = r.attempts > maxRunsAlone && time.Since(queuedAt) >= slowRunRenewalTime
 	if err != nil && asError(err).refusesSharedRuns() {
-		r.refusedUntil, err = time.Now().Add(runsRefusedTime), nil
+		if !asError(err).isOutsideScope() { // such a name fails only its own RenewRun
+			r.refusedUntil = time.Now().Add(runsRefusedTime)
+		}
+		err = nil
 	}
 	for position, each := range queued {
 		if each.err = err; position < len(response.GetRenewals()) {

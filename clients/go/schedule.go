@@ -271,12 +271,22 @@ func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
 		text := err.Error()
 		request.Error = strings.ToValidUTF8(text[:min(len(text), maxJobError)], "")
 	}
-	c.schedules.finishes <- struct{}{}
-	defer c.schedules.finishes.leave()
-	holding := policy{what: s.what, allowedInClose: true}
-	if _, err := call(context.WithoutCancel(ctx), c, holding, api.FinishRun, request); err != nil {
+	if err := s.finish(ctx, run.Held.claim, request); err != nil {
 		logger.Error("the outcome of a scheduled job is not recorded", "error", err)
 	}
+}
+
+// finish calls FinishRun when it is the attempt's turn. held is nil if the attempt was not confirmed.
+func (s *schedule) finish(ctx context.Context, held *claim, request *pb.FinishRunRequest) error {
+	c := s.client
+	c.schedules.finishes <- struct{}{}
+	defer c.schedules.finishes.leave()
+	// In an outage each call takes its whole timeout, so thousands in turn would delay Close by minutes.
+	if lost := held.workErr(); lost != nil && hasEnded(ctx) {
+		return lost
+	}
+	_, err := call(context.WithoutCancel(ctx), c, policy{what: s.what, allowedInClose: true}, api.FinishRun, request)
+	return err
 }
 
 // callJob returns when the job has returned, or jobStopTimeout after the job's context has ended.

@@ -8635,7 +8635,11 @@ class ScheduleLoop {
       error: end.error?.slice(0, 1000).toWellFormed() ?? ""
     };
     const request = { name: rules.name, token, ...outcome };
-    const finish = () => client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
+    const finish = async () => {
+      if (shared !== undefined && signal.aborted && !held.held)
+        throw held.signal.reason;
+      await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
+    };
     await (shared?.finish(finish) ?? finish()).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
     await held.release();
   }
@@ -8714,7 +8718,7 @@ class SharedRenewals {
       for (const [position, { resolve }] of queued.entries())
         resolve(renewals[position] ?? null);
     } catch (error) {
-      if (isRefusal2(error))
+      if (isRefusal2(error) && HedgerowError.from(error).key === undefined)
         this.#refusedUntil = clock.now() + REFUSED_FOR_MS;
       for (const { resolve, reject } of queued) {
         if (isRefusal2(error))

@@ -173,7 +173,11 @@ export class ScheduleLoop {
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
     };
     const request = { name: rules.name, token, ...outcome };
-    const finish = () => client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
+    const finish = async () => {
+      // In an outage each call takes its whole timeout, so thousands in turn would delay `close` by minutes.
+      if (shared !== undefined && signal.aborted && !held.held) throw held.signal.reason;
+      await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
+    };
     await (shared?.finish(finish) ?? finish()).catch((error: unknown) =>
       onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
     );

@@ -74,7 +74,9 @@ export class SharedRenewals {
       const { renewals } = await calls.unary(RunService.method.renewRuns, { runs }, call);
       for (const [position, { resolve }] of queued.entries()) resolve(renewals[position] ?? null);
     } catch (error) {
-      if (isRefusal(error)) this.#refusedUntil = clock.now() + REFUSED_FOR_MS;
+      // A name outside the token's scope fails only its own RenewRun.
+      if (isRefusal(error) && HedgerowError.from(error).key === undefined)
+        this.#refusedUntil = clock.now() + REFUSED_FOR_MS;
       for (const { resolve, reject } of queued) {
         if (isRefusal(error)) resolve(null);
         else reject(error);

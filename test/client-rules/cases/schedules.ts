@@ -1,11 +1,19 @@
 // "Schedules" of src/client/DESIGN.md. test/interop/many-schedules.test.ts has the rules for many schedules.
-import type { Case, Response } from "../case.ts";
+import type { Case, Response, Step } from "../case.ts";
 
 const name = "report";
 const RUN = { time: "2025-01-01T00:00:00Z", attempt: 1 };
 const GRANTED: Response = {
   message: { declared: true, run: RUN, lock: `schedule/${name}`, token: "7", lease: "8s" },
 };
+
+function declare(count: number): Step[] {
+  return Array.from({ length: count }, (_, n) => ({
+    call: "schedule",
+    name: `job-${n}`,
+    returns: null,
+  }));
+}
 
 export const SCHEDULES: readonly Case[] = [
   {
@@ -26,6 +34,30 @@ export const SCHEDULES: readonly Case[] = [
       { request: "AcquireRun", with: { acquisitionId: "$first" }, respond: GRANTED },
       { request: "FinishRun", with: { token: "7", outcome: "ok" }, respond: { message: {} } },
       { request: "AcquireRun", with: { acquisitionId: "$second" }, respond: "nothing" },
+    ],
+  },
+  {
+    name: "at a silent node, close waits for one timeout of FinishRun, however many outcomes wait for their turn",
+    steps: [
+      { whenever: "AcquireRun", respond: GRANTED },
+      { whenever: "RenewRun", respond: "nothing" },
+      { whenever: "RenewRuns", respond: "nothing" },
+      { whenever: "FinishRun", respond: "nothing" },
+      declare(65),
+      { passMs: 500 },
+      { call: "close" },
+      { returns: null, afterMs: { min: 9_000, max: 15_000 } },
+    ],
+  },
+  {
+    name: "if the token's scope lacks a name in RenewRuns, the next renewals are shared again",
+    steps: [
+      { whenever: "AcquireRun", respond: GRANTED },
+      { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
+      { whenever: "FinishRun", respond: "nothing" },
+      declare(17),
+      { request: "RenewRuns", respond: { error: "forbidden", key: "job-16" } },
+      { request: "RenewRuns", afterMs: { min: 900, max: 2_500 }, respond: "nothing" },
     ],
   },
 ];

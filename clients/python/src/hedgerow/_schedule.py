@@ -213,6 +213,9 @@ class Schedule:
                     stop.abort(HedgerowError("canceled", "the job has ended"))
             request = pb.FinishRunRequest(name=name, token=claim.id, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
             async with self._shared.finish():
+                # In an outage each call takes its whole timeout, so thousands in turn would delay `close` by minutes.
+                if stopping.is_set():
+                    claim.lost.raise_if_set()
                 await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", attempt.what, error)

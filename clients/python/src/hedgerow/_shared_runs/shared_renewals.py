@@ -14,6 +14,7 @@ from .._runtime.clock import now
 from .._runtime.timers import sleep
 from .._transport.calls import Calls
 from .._transport.refusals import REFUSAL_CODES
+from .._transport.retry_rules import is_outside_scope
 from .._transport.service import Service
 from .limits import COLLECT_TIME, MAX_ALONE, MAX_SHARED, REFUSED_TIME
 
@@ -84,5 +85,7 @@ class SharedRenewals:
         except HedgerowError as error:
             batch.error = error
             if error.code in REFUSAL_CODES:
-                batch.error, self._refused_until = None, now() + REFUSED_TIME
+                batch.error = None
+                if not is_outside_scope(error):  # such a name fails only its own RenewRun
+                    self._refused_until = now() + REFUSED_TIME
         self.is_slow = self._attempts > MAX_ALONE and now() - queued_at >= _SLOW_RENEWAL

@@ -1,9 +1,11 @@
 // `hedgerow actor`, and the runbook's sections that use it, against a program with subscriptions.
 import { afterEach, expect, test } from "bun:test";
+import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
+import { runProgram } from "../../src/cli/program.ts";
 import { actor, silentLogger } from "../../src/index.ts";
-import { temporaryFolder } from "../kit/at-end.ts";
-import { cli } from "../kit/cli/cli-kit.ts";
+import { atEnd, temporaryFolder } from "../kit/at-end.ts";
+import { cli, cliKit } from "../kit/cli/cli-kit.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
 import { blockWith } from "../repo/docs/shell.ts";
@@ -72,6 +74,8 @@ test("the runbook's commands show an actor, and retry, set and cancel its alarms
     "ALARM   PHASE   DUE  ATTEMPTS  ERROR",
     "charge  failed  -    10        the bank is down",
     "",
+    "declared, but not set: renew",
+    "",
   ]);
 
   expect((await runBlock("actor retry-alarm")).split("\n")).toEqual([
@@ -89,6 +93,7 @@ test("the runbook's commands show an actor, and retry, set and cancel its alarms
     state: expect.objectContaining({ value: '{"paid":5,"fired":["charge"]}' }),
     alarms: [],
     owner: node.address,
+    declaredAlarms: ["charge", "renew"],
   });
   expect((await json("actor show subs/10")).alarms).toMatchObject([{ name: "charge", ...failed }]);
 
@@ -138,14 +143,23 @@ test("each refusal is one line with the fix, and changes nothing", async () => {
   const refusals = [
     ["show subs/2", 1, '"subs/2" has no state: give'],
     ["set-alarm subs/2 renew --in 1d", 1, '"subs/2" has no state, and so no alarms: give'],
-    ["retry-alarm subs/1 remind", 1, 'lacks the alarm "remind": give "charge" or "renew"'],
-    ["cancel-alarm subs/1", 1, 'lacks the unnamed alarm: give "charge" or "renew"'],
+    [
+      "retry-alarm subs/1 remind",
+      1,
+      '"remind" of "subs/1" is not set: the actor has only the alarm "charge" and the alarm "renew"',
+    ],
+    ["cancel-alarm subs/1", 1, 'the unnamed alarm of "subs/1" is not set: the actor has only'],
     ["set-alarm subs/1 remind --in 1d", 1, 'not declare the alarm "remind": give "charge" or'],
     ["erase sub/1", 2, 'is under no state prefix (the cluster has "subs/"): give'],
     ["set-alarm subs/1 renew", 2, "give either --at or --in"],
     ["set-alarm subs/1 renew --in 1d --at 2040-01-31T09:00:00Z", 2, "give either --at or --in"],
     ["set-alarm subs/1 renew --at 2040-01-31T09:00:00", 2, "give a date, a time and its zone"],
     ["set-alarm subs/1 renew --at 2040-02-30T09:00:00Z", 2, "give a date, a time and its zone"],
+    [
+      "set-alarm subs/1 renew --at 2020-01-31T09:00:00Z",
+      2,
+      "in the past: correct the time, or give --in 0s",
+    ],
     ["set-alarm subs/1 renew --in 1M", 2, "M could mean minutes or months"],
     ["set-alarm subs/1 renew --in 99999d", 2, "at most 50 years"],
     ["set-alarm subs/1 renew --in 9999999999999d", 2, "at most 50 years"],
@@ -178,4 +192,63 @@ test("while a handler runs, a retry by prefix names its key and fails, and a lat
     code: 1,
     stdout: expect.stringContaining("has fired while this command waited, so nothing was changed"),
   });
+});
+
+test.each(["cancel-alarm subs/1 renew", "set-alarm subs/1 renew --in 1d --json"])(
+  "%s warns of failed and interrupted attempts, and of no others",
+  async (line) => {
+    const { node, run } = await startShop();
+    const warningFor = async (attempts: object) => {
+      await node.put(
+        "__timers/subs/1",
+        JSON.stringify({ renew: { at: Date.now() + DAY_MS, ...attempts } }),
+      );
+      const { code, stderr } = await run(`actor ${line}`);
+      expect(code).toBe(0);
+      return stderr;
+    };
+    expect(await warningFor({})).toBe("");
+    expect(await warningFor({ attempts: 1, unended: 1 })).toMatch(
+      /had 1 failed or interrupted attempt \(no error was stored\): check for effects outside/,
+    );
+    expect(await warningFor({ attempts: 2, error: "declined" })).toContain(
+      "attempts (last error: declined)",
+    );
+  },
+);
+
+test.each([
+  [
+    "set-alarm subs/1 renew --in 0s",
+    /may have been changed .*: check with `hedgerow actor show` before/,
+  ],
+  ["erase subs/1", /may be only partly erased .*: erase it again/],
+])(
+  "if the node dies or the user interrupts during %s, the error names the safe next step",
+  async (line, advice) => {
+    for (const event of ["death", "interruption"]) {
+      const server = createServer((socket) =>
+        socket.once("data", () => (event === "death" ? socket.destroy() : stop.abort())),
+      );
+      atEnd(() => void server.close());
+      await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+      const HEDGEROW_SERVER = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const { context, written, stop } = cliKit(`actor ${line} --timeout 2s`.split(" "), {
+        HEDGEROW_SERVER,
+      });
+      expect(await runProgram(context), event).toBe(1);
+      expect(written.stderr, event).toMatch(advice);
+      expect(written.stderr, event).not.toContain("if this repeats");
+    }
+  },
+);
+
+test("a scope may run status and members, as the page on security says", async () => {
+  const { run } = await startShop();
+  const page = await Bun.file(join(import.meta.dir, "../../docs/operate/security.md")).text();
+  const [rule] = /Every scope may run .*/.exec(page) ?? [];
+  for (const name of ["status", "members"]) {
+    expect(rule).toContain(`hedgerow ${name}`);
+    expect((await run(name, TOKENS.scope)).code).toBe(0);
+  }
 });

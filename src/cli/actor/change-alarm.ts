@@ -3,6 +3,9 @@ import type {
   ChangeAlarmRequest,
   ChangeAlarmResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { oneLine } from "../../observe/format.ts";
+import { HedgerowError } from "../../errors.ts";
+import { maybeChangedError, mayHaveWritten } from "../../states/admin/unknown-outcomes.ts";
 import { describeAlarm } from "../../states/key-alarms.ts";
 import { alarmJson } from "../alarms/alarm-output.ts";
 import { withClient } from "../client.ts";
@@ -22,7 +25,11 @@ export async function changeAlarm(
   change: Change,
 ): Promise<number> {
   const response = await withClient(context, config, (client) =>
-    client.changeAlarm({ key, name, change }),
+    client.changeAlarm({ key, name, change }).catch((error: unknown) => {
+      throw mayHaveWritten(error) || HedgerowError.is(error, "canceled")
+        ? maybeChangedError(key, error)
+        : error;
+    }),
   );
   const { changed, fired, previous, alarm } = response;
   if (config.json) {
@@ -33,7 +40,16 @@ export async function changeAlarm(
     const subject = `${describeAlarm(name)} of ${JSON.stringify(key)}`;
     context.stdout.write(`${subject} ${outcomeText(response)}\n`);
   }
+  if (changed && change.case !== "retry" && previous?.attempts)
+    context.stderr.write(attemptsWarning(previous));
   return fired && change.case !== "retry" ? 1 : 0;
+}
+
+/** The change has dropped the only record of these attempts. */
+function attemptsWarning({ attempts, error }: AlarmStatus): string {
+  const count = `${attempts} failed or interrupted ${attempts === 1 ? "attempt" : "attempts"}`;
+  const last = error === "" ? "no error was stored" : `last error: ${oneLine(error)}`;
+  return `warning: the alarm had ${count} (${last}): check for effects outside that the state lacks, such as a charge\n`;
 }
 
 function outcomeText({ changed, fired, previous, alarm }: ChangeAlarmResponse): string {

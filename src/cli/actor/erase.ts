@@ -1,3 +1,5 @@
+import { HedgerowError } from "../../errors.ts";
+import { mayHaveWritten, partlyErasedError } from "../../states/admin/unknown-outcomes.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
@@ -9,7 +11,11 @@ export default command({
   flags: CLIENT_FLAGS,
   async run(context, config, [key = ""]) {
     const { hadState, alarms, ids } = await withClient(context, config, (client) =>
-      client.eraseActor({ key }),
+      client.eraseActor({ key }).catch((error: unknown) => {
+        throw mayHaveWritten(error) || HedgerowError.is(error, "canceled")
+          ? partlyErasedError(key, error)
+          : error;
+      }),
     );
     if (config.json) return printJson(context.stdout, { key, hadState, alarms, ids });
     const state = hadState ? "its state" : "no state";

@@ -10,6 +10,9 @@ import { ALARM_OPERANDS } from "./operands.ts";
 /** RFC 3339, with optional seconds. A time without a zone would depend on the operator's machine. */
 const TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
 
+/** Milliseconds that --at may lie in the past. An earlier time is probably mistyped, and would fire the alarm at once. */
+const MAX_PAST_MS = 60_000;
+
 const time = values.readable(
   "TIME",
   "give a date, a time and its zone, as in 2030-01-31T09:00:00Z",
@@ -39,7 +42,12 @@ export default command({
   run(context, config, operands) {
     if ((config.at === null) === (config.in === null))
       throw usageError("the alarm needs one time: give either --at or --in");
-    const at = config.at ?? context.runtime.clock.wallMicros() / 1e3 + (config.in ?? 0);
+    const now = context.runtime.clock.wallMicros() / 1e3;
+    const at = config.at ?? now + (config.in ?? 0);
+    if (at < now - MAX_PAST_MS)
+      throw usageError(
+        "--at is in the past: correct the time, or give --in 0s to fire the alarm now",
+      );
     const value = timestampFromMs(Math.ceil(at));
     return changeAlarm(context, config, operands, { case: "set", value });
   },

@@ -13,7 +13,7 @@ export default command({
   operands: ACTOR_OPERAND,
   flags: CLIENT_FLAGS,
   async run(context, config, [key = ""]) {
-    const { state, alarms, owner } = await withClient(context, config, (client) =>
+    const { state, alarms, owner, declared } = await withClient(context, config, (client) =>
       client.getActor({ key }),
     );
     if (state === undefined && alarms.length === 0) {
@@ -26,6 +26,7 @@ export default command({
         state: state === undefined ? null : entryJson(state),
         alarms: alarms.map(alarmJson),
         owner: owner || null,
+        declaredAlarms: declared?.names ?? null,
       });
     }
     const facts = table([
@@ -36,10 +37,19 @@ export default command({
       ["state", state?.value ?? "none"],
     ]);
     context.stdout.write(`${facts}\n${alarms.length === 0 ? "no alarms\n" : alarmsTable(alarms)}`);
+    const unset = declared?.names.filter(
+      (name) => !alarms.some((set) => (set.name ?? "") === name),
+    );
+    if (unset?.length)
+      context.stdout.write(`\ndeclared, but not set: ${unset.map(nameCell).join(", ")}\n`);
   },
 });
 
 function alarmsTable(alarms: readonly AlarmStatus[]): string {
-  const rows = alarms.map((alarm) => ({ ...alarmCells(alarm), key: alarm.name || "(no name)" }));
+  const rows = alarms.map((alarm) => ({ ...alarmCells(alarm), key: nameCell(alarm.name) }));
   return table([{ ...ALARM_COLUMNS, key: "ALARM" }, ...rows].map((row) => Object.values(row)));
+}
+
+function nameCell(name: string | undefined): string {
+  return name || "(no name)";
 }

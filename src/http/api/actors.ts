@@ -15,12 +15,13 @@ export function actorRoutes(
 ): PeerRoute[] {
   return [
     serve(getActor, async ({ key }, call) => {
-      const { state, alarmRows, owner } = await parts.actors.get(key, call);
+      const { state, alarmRows, owner, declared } = await parts.actors.get(key, call);
       const alarms = (await parts.alarms?.admin.describe(alarmRows)) ?? [];
       return {
         state: state === null ? undefined : entryToWire(state),
         alarms: alarms.map(alarmToWire),
         owner: owner ?? "",
+        declared: declared === null ? undefined : { names: declared },
       };
     }),
     serve(changeAlarm, (request, call) => {

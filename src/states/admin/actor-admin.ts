@@ -1,7 +1,7 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import type { LogEntry } from "../../api/keys.ts";
 import type { ErasedActor } from "../../api/actors.ts";
-import { HedgerowError, isOutcomeUnknown, usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import { OwnedActorService } from "../../gen/hedgerow/v1/actors_pb.ts";
 import type { ChangeAlarmRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Log } from "../../keys/log.ts";
@@ -28,11 +28,15 @@ import {
 } from "./alarm-edits.ts";
 import type { ActorCall, OwnedActors } from "./owned-actors.ts";
 import { OwnerlessWriter } from "./ownerless-writer.ts";
+import { maybeChangedError, mayHaveWritten, partlyErasedError } from "./unknown-outcomes.ts";
 
-const { changeOwnedAlarm, retryOwnedAlarms, eraseOwnedActor } = OwnedActorService.method;
+const { getDeclaredAlarms, changeOwnedAlarm, retryOwnedAlarms, eraseOwnedActor } =
+  OwnedActorService.method;
 
 /** Default timeout of a call, in milliseconds: as long as an alarm's attempt may take by default. */
 const TIMEOUT_MS = 30_000;
+/** Milliseconds that showing an actor waits for its owner's declared alarms. */
+const DECLARED_TIMEOUT_MS = 2_000;
 
 interface ActorAdminOptions extends LeaderAccess, ActorRowsOptions {
   readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
@@ -48,6 +52,8 @@ export interface StoredActor {
   readonly alarmRows: readonly AlarmRow[];
   /** The owner's address; null if none is known. */
   readonly owner: string | null;
+  /** The names of the alarms that the owner's service declares; null if they are unknown. */
+  readonly declared: string[] | null;
 }
 
 /**
@@ -63,6 +69,11 @@ export class ActorAdmin {
 
   constructor(private readonly options: ActorAdminOptions) {
     this.routes = [
+      serve(getDeclaredAlarms, ({ key }, call) =>
+        this.#withActor("getActor", key, call, async (actor) => ({
+          names: this.#owned(actor).declaredAlarms(actor),
+        })),
+      ),
       serve(changeOwnedAlarm, async ({ request }, call) => {
         if (request === undefined) throw usageError("changeAlarm: no request: give one");
         checkAlarmChange(request, this.#now());
@@ -85,13 +96,26 @@ export class ActorAdmin {
   }
 
   get(key: string, call: CallOptions): Promise<StoredActor> {
-    return this.#withActor("getActor", key, call, async ({ rows }) => {
+    return this.#withActor("getActor", key, call, async ({ rows, operation }) => {
       const entries = (await rows.readEntries()).map((entry) => (entry?.deleted ? null : entry));
       const [state = null, ...alarms] = entries;
       const owner = this.options.owned && this.options.owners().ownerOf(key);
       const alarmRows = alarms.flatMap((entry) => (entry ? [alarmRowOf(entry)] : []));
-      return { state, alarmRows, owner: owner?.address ?? null };
+      const declared = owner ? await this.#askDeclared(owner.address, key, operation) : null;
+      return { state, alarmRows, owner: owner?.address ?? null, declared };
     });
+  }
+
+  /** Resolves to null if the owner fails or is older. An operator needs to see the actor most when its owner is down. */
+  async #askDeclared(owner: string, key: string, operation: Operation): Promise<string[] | null> {
+    const timeoutMs = Math.min(DECLARED_TIMEOUT_MS, operation.remainingMs() / 2);
+    const call = { ...operation.limits(), timeoutMs, what: operation.what };
+    try {
+      return (await callNode(this.options, owner, getDeclaredAlarms, { key }, call)).names ?? [];
+    } catch (error) {
+      if (HedgerowError.is(error)) return null;
+      throw error;
+    }
   }
 
   /** Never repeats a change whose outcome is unknown: the alarm may have fired since. */
@@ -230,21 +254,6 @@ async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promis
     total.alarms += alarms;
     total.ids += ids;
   }
-}
-
-function mayHaveWritten(error: unknown): error is HedgerowError {
-  return HedgerowError.is(error) && (isOutcomeUnknown(error) || error.code === "stopped");
-}
-
-function maybeChangedError(key: string, cause: HedgerowError): HedgerowError {
-  const problem = `the alarm of ${JSON.stringify(key)} may have been changed (${cause.message})`;
-  const fix = "check with `hedgerow actor show` before you repeat the change";
-  return new HedgerowError("outcome_unknown", `${problem}: ${fix}`, { cause });
-}
-
-function partlyErasedError(key: string, cause: HedgerowError): HedgerowError {
-  const problem = `${JSON.stringify(key)} may be only partly erased (${cause.message})`;
-  return new HedgerowError("outcome_unknown", `${problem}: erase it again`, { cause });
 }
 
 function olderOwnerError(key: string, owner: string, cause: unknown): HedgerowError {

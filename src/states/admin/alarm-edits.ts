@@ -14,6 +14,9 @@ import { alarmChangeOf, alarmOf, alarmsOf, describeAlarm, PLAIN_ALARM } from "..
 import { retriedAlarm, type StoredAlarm } from "../stored-alarm.ts";
 import type { KeyChange, KeyRows } from "../stored-keys.ts";
 
+/** Limits an error's list of alarms, since any program may have written their row. */
+const MAX_SHOWN_NAMES = 1 + MAX_NAMED_ALARMS;
+
 /** The rows to write, and the call's result once they are stored. */
 export interface Edit<Result> {
   /** null: nothing is to be written. */
@@ -94,19 +97,20 @@ function noStateError(key: string): HedgerowError {
 }
 
 function noAlarmError(key: string, name: string, rows: KeyRows): HedgerowError {
-  const others = alarmsOf(rows).map(([each]) => each);
-  const problem = `${JSON.stringify(key)} lacks ${describeAlarm(name)}`;
-  const fix =
-    others.length === 0
-      ? "it has no alarm at all, so set one or correct the key"
-      : `give ${describeChoice(others)}`;
-  return new HedgerowError("not_found", `${problem}: ${fix}`, { reason: "no_alarm" });
+  const others = alarmsOf(rows)
+    .slice(0, MAX_SHOWN_NAMES)
+    .map(([each]) => describeAlarm(each));
+  const problem = `${describeAlarm(name)} of ${JSON.stringify(key)} is not set`;
+  const present = others.length === 0 ? "no alarms" : `only ${others.join(" and ")}`;
+  return new HedgerowError("not_found", `${problem}: the actor has ${present}`, {
+    reason: "no_alarm",
+  });
 }
 
 /** Names to choose from, as in `no name or "renew"`. */
 export function describeChoice(names: readonly string[]): string {
-  const shown = names.slice(0, 1 + MAX_NAMED_ALARMS); // any program may have written the row
-  return shown
+  return names
+    .slice(0, MAX_SHOWN_NAMES)
     .map((name) => (name === PLAIN_ALARM ? "no name" : JSON.stringify(name.slice(0, 80))))
     .join(" or ");
 }

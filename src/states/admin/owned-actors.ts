@@ -76,6 +76,19 @@ export class OwnedActors {
     return this.#inTurn(call, (writer) => call.rows.erase(writer));
   }
 
+  /** The names of the alarms that this node's service has handlers for. Needs no turn. Throws `unavailable`. */
+  declaredAlarms({ key, prefix }: ActorCall): string[] {
+    const { runner } = this.options;
+    if (runner.awaitsProcess) {
+      const problem = `the owner of ${JSON.stringify(key)} waits for its process`;
+      throw new HedgerowError("unavailable", `${problem}: try again`);
+    }
+    return [
+      ...(runner.alarmTimeoutMs(prefix, key) === null ? [] : [PLAIN_ALARM]),
+      ...(runner.namedAlarms?.(prefix)?.keys() ?? []),
+    ];
+  }
+
   async #inTurn<T>(call: ActorCall, work: (writer: ActorWriter) => Promise<T>): Promise<T> {
     const { clock, keys } = this.options;
     const turn = await this.#takeTurn(call);
@@ -110,18 +123,10 @@ export class OwnedActors {
     }
   }
 
-  #checkDeclared({ key, prefix }: ActorCall, name: string): void {
-    const { runner } = this.options;
-    if (runner.awaitsProcess) {
-      const problem = `the owner of ${JSON.stringify(key)} waits for its process`;
-      throw new HedgerowError("unavailable", `${problem}: try again`);
-    }
-    const declared = [
-      ...(runner.alarmTimeoutMs(prefix, key) === null ? [] : [PLAIN_ALARM]),
-      ...(runner.namedAlarms?.(prefix)?.keys() ?? []),
-    ];
+  #checkDeclared(call: ActorCall, name: string): void {
+    const declared = this.declaredAlarms(call);
     if (declared.includes(name)) return;
-    const problem = `the service that owns ${JSON.stringify(key)} does not declare ${describeAlarm(name)}`;
+    const problem = `the service that owns ${JSON.stringify(call.key)} does not declare ${describeAlarm(name)}`;
     const fix =
       declared.length === 0 ? "roll out its handler first" : `give ${describeChoice(declared)}`;
     throw new HedgerowError("no_handler", `${problem}: ${fix}`);

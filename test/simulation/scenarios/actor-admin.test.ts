@@ -122,6 +122,17 @@ test("an actor is shown with its state, its alarms and its owner", () => {
   expect(story.value(story.actors.get(KEY, {}))).toMatchObject({ state: null, alarmRows: [] });
 });
 
+test("an actor is shown with its owner's declared alarms, and without them if the owner cannot tell", () => {
+  const story = new AdminStory();
+  story.send(`renew:${HOUR_MS}`);
+  expect(story.value(story.actors.get(KEY, {})).declared).toEqual(["", "charge", "renew"]);
+  story.dropMethod(story.owner, OwnedActorService.method.getDeclaredAlarms);
+  expect(story.value(story.actors.get(KEY, {}))).toMatchObject({
+    state: { value: "{}" },
+    declared: null,
+  });
+});
+
 test.each([
   ["cancellation", (story: AdminStory) => story.change("charge", CANCEL)],
   ["erasure", (story: AdminStory) => story.actors.erase(KEY, {})],
@@ -252,7 +263,7 @@ test.each(OWNERS)("with %s, each refusal names its fix, and changes nothing", (o
   }
   for (const change of [RETRY, CANCEL]) {
     expect(refusalOf("charge", change)).toBe(
-      'not_found no_alarm: "games/7" lacks the alarm "charge": give "renew"',
+      'not_found no_alarm: the alarm "charge" of "games/7" is not set: the actor has only the alarm "renew"',
     );
   }
   expect(refusalOf("renew", setTo(story.clientWallMs * 1e2))).toMatch(

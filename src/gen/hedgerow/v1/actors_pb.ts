@@ -14,7 +14,41 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/actors.proto.
  */
 export const file_hedgerow_v1_actors: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9hY3RvcnMucHJvdG8SC2hlZGdlcm93LnYxIksKF0NoYW5nZU93bmVkQWxhcm1SZXF1ZXN0EjAKB3JlcXVlc3QYASABKAsyHy5oZWRnZXJvdy52MS5DaGFuZ2VBbGFybVJlcXVlc3QiTgoYQ2hhbmdlT3duZWRBbGFybVJlc3BvbnNlEjIKCHJlc3BvbnNlGAEgASgLMiAuaGVkZ2Vyb3cudjEuQ2hhbmdlQWxhcm1SZXNwb25zZSImChdSZXRyeU93bmVkQWxhcm1zUmVxdWVzdBILCgNrZXkYASABKAkiKwoYUmV0cnlPd25lZEFsYXJtc1Jlc3BvbnNlEg8KB3JldHJpZWQYASABKA0iJQoWRXJhc2VPd25lZEFjdG9yUmVxdWVzdBILCgNrZXkYASABKAkiTAoXRXJhc2VPd25lZEFjdG9yUmVzcG9uc2USMQoIcmVzcG9uc2UYASABKAsyHy5oZWRnZXJvdy52MS5FcmFzZUFjdG9yUmVzcG9uc2UyswIKEU93bmVkQWN0b3JTZXJ2aWNlEl8KEENoYW5nZU93bmVkQWxhcm0SJC5oZWRnZXJvdy52MS5DaGFuZ2VPd25lZEFsYXJtUmVxdWVzdBolLmhlZGdlcm93LnYxLkNoYW5nZU93bmVkQWxhcm1SZXNwb25zZRJfChBSZXRyeU93bmVkQWxhcm1zEiQuaGVkZ2Vyb3cudjEuUmV0cnlPd25lZEFsYXJtc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5SZXRyeU93bmVkQWxhcm1zUmVzcG9uc2USXAoPRXJhc2VPd25lZEFjdG9yEiMuaGVkZ2Vyb3cudjEuRXJhc2VPd25lZEFjdG9yUmVxdWVzdBokLmhlZGdlcm93LnYxLkVyYXNlT3duZWRBY3RvclJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9hY3RvcnMucHJvdG8SC2hlZGdlcm93LnYxIicKGEdldERlY2xhcmVkQWxhcm1zUmVxdWVzdBILCgNrZXkYASABKAkiKgoZR2V0RGVjbGFyZWRBbGFybXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJLChdDaGFuZ2VPd25lZEFsYXJtUmVxdWVzdBIwCgdyZXF1ZXN0GAEgASgLMh8uaGVkZ2Vyb3cudjEuQ2hhbmdlQWxhcm1SZXF1ZXN0Ik4KGENoYW5nZU93bmVkQWxhcm1SZXNwb25zZRIyCghyZXNwb25zZRgBIAEoCzIgLmhlZGdlcm93LnYxLkNoYW5nZUFsYXJtUmVzcG9uc2UiJgoXUmV0cnlPd25lZEFsYXJtc1JlcXVlc3QSCwoDa2V5GAEgASgJIisKGFJldHJ5T3duZWRBbGFybXNSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNIiUKFkVyYXNlT3duZWRBY3RvclJlcXVlc3QSCwoDa2V5GAEgASgJIkwKF0VyYXNlT3duZWRBY3RvclJlc3BvbnNlEjEKCHJlc3BvbnNlGAEgASgLMh8uaGVkZ2Vyb3cudjEuRXJhc2VBY3RvclJlc3BvbnNlMpcDChFPd25lZEFjdG9yU2VydmljZRJiChFHZXREZWNsYXJlZEFsYXJtcxIlLmhlZGdlcm93LnYxLkdldERlY2xhcmVkQWxhcm1zUmVxdWVzdBomLmhlZGdlcm93LnYxLkdldERlY2xhcmVkQWxhcm1zUmVzcG9uc2USXwoQQ2hhbmdlT3duZWRBbGFybRIkLmhlZGdlcm93LnYxLkNoYW5nZU93bmVkQWxhcm1SZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuQ2hhbmdlT3duZWRBbGFybVJlc3BvbnNlEl8KEFJldHJ5T3duZWRBbGFybXMSJC5oZWRnZXJvdy52MS5SZXRyeU93bmVkQWxhcm1zUmVxdWVzdBolLmhlZGdlcm93LnYxLlJldHJ5T3duZWRBbGFybXNSZXNwb25zZRJcCg9FcmFzZU93bmVkQWN0b3ISIy5oZWRnZXJvdy52MS5FcmFzZU93bmVkQWN0b3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuRXJhc2VPd25lZEFjdG9yUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+
+/**
+ * @generated from message hedgerow.v1.GetDeclaredAlarmsRequest
+ */
+export type GetDeclaredAlarmsRequest = Message<"hedgerow.v1.GetDeclaredAlarmsRequest"> & {
+  /**
+   * @generated from field: string key = 1;
+   */
+  key: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.GetDeclaredAlarmsRequest.
+ * Use `create(GetDeclaredAlarmsRequestSchema)` to create a new message.
+ */
+export const GetDeclaredAlarmsRequestSchema: GenMessage<GetDeclaredAlarmsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_actors, 0);
+
+/**
+ * @generated from message hedgerow.v1.GetDeclaredAlarmsResponse
+ */
+export type GetDeclaredAlarmsResponse = Message<"hedgerow.v1.GetDeclaredAlarmsResponse"> & {
+  /**
+   * @generated from field: repeated string names = 1;
+   */
+  names: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.GetDeclaredAlarmsResponse.
+ * Use `create(GetDeclaredAlarmsResponseSchema)` to create a new message.
+ */
+export const GetDeclaredAlarmsResponseSchema: GenMessage<GetDeclaredAlarmsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_actors, 1);
 
 /**
  * @generated from message hedgerow.v1.ChangeOwnedAlarmRequest
@@ -31,7 +65,7 @@ export type ChangeOwnedAlarmRequest = Message<"hedgerow.v1.ChangeOwnedAlarmReque
  * Use `create(ChangeOwnedAlarmRequestSchema)` to create a new message.
  */
 export const ChangeOwnedAlarmRequestSchema: GenMessage<ChangeOwnedAlarmRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 0);
+  messageDesc(file_hedgerow_v1_actors, 2);
 
 /**
  * @generated from message hedgerow.v1.ChangeOwnedAlarmResponse
@@ -48,7 +82,7 @@ export type ChangeOwnedAlarmResponse = Message<"hedgerow.v1.ChangeOwnedAlarmResp
  * Use `create(ChangeOwnedAlarmResponseSchema)` to create a new message.
  */
 export const ChangeOwnedAlarmResponseSchema: GenMessage<ChangeOwnedAlarmResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 1);
+  messageDesc(file_hedgerow_v1_actors, 3);
 
 /**
  * @generated from message hedgerow.v1.RetryOwnedAlarmsRequest
@@ -65,7 +99,7 @@ export type RetryOwnedAlarmsRequest = Message<"hedgerow.v1.RetryOwnedAlarmsReque
  * Use `create(RetryOwnedAlarmsRequestSchema)` to create a new message.
  */
 export const RetryOwnedAlarmsRequestSchema: GenMessage<RetryOwnedAlarmsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 2);
+  messageDesc(file_hedgerow_v1_actors, 4);
 
 /**
  * @generated from message hedgerow.v1.RetryOwnedAlarmsResponse
@@ -84,7 +118,7 @@ export type RetryOwnedAlarmsResponse = Message<"hedgerow.v1.RetryOwnedAlarmsResp
  * Use `create(RetryOwnedAlarmsResponseSchema)` to create a new message.
  */
 export const RetryOwnedAlarmsResponseSchema: GenMessage<RetryOwnedAlarmsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 3);
+  messageDesc(file_hedgerow_v1_actors, 5);
 
 /**
  * @generated from message hedgerow.v1.EraseOwnedActorRequest
@@ -101,7 +135,7 @@ export type EraseOwnedActorRequest = Message<"hedgerow.v1.EraseOwnedActorRequest
  * Use `create(EraseOwnedActorRequestSchema)` to create a new message.
  */
 export const EraseOwnedActorRequestSchema: GenMessage<EraseOwnedActorRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 4);
+  messageDesc(file_hedgerow_v1_actors, 6);
 
 /**
  * @generated from message hedgerow.v1.EraseOwnedActorResponse
@@ -118,15 +152,25 @@ export type EraseOwnedActorResponse = Message<"hedgerow.v1.EraseOwnedActorRespon
  * Use `create(EraseOwnedActorResponseSchema)` to create a new message.
  */
 export const EraseOwnedActorResponseSchema: GenMessage<EraseOwnedActorResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_actors, 5);
+  messageDesc(file_hedgerow_v1_actors, 7);
 
 /**
- * Each call takes the key's turn, fires no alarm and calls no handler. A node that does not own the key fails with
- * `moved`, and does nothing.
+ * Each call that writes takes the key's turn, fires no alarm and calls no handler. A node that does not own the key
+ * fails such a call with `moved`, and does nothing.
  *
  * @generated from service hedgerow.v1.OwnedActorService
  */
 export const OwnedActorService: GenService<{
+  /**
+   * Returns the alarms that this node's service declares for the key.
+   *
+   * @generated from rpc hedgerow.v1.OwnedActorService.GetDeclaredAlarms
+   */
+  getDeclaredAlarms: {
+    methodKind: "unary";
+    input: typeof GetDeclaredAlarmsRequestSchema;
+    output: typeof GetDeclaredAlarmsResponseSchema;
+  },
   /**
    * Does the work of ActorService.ChangeAlarm.
    *

@@ -1,0 +1,25 @@
+// The errors of an operator's changes that may or may not have taken effect. Nodes and the command line both use them.
+import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
+
+export function mayHaveWritten(error: unknown): error is HedgerowError {
+  return isOutcomeUnknown(error) || HedgerowError.is(error, "stopped");
+}
+
+export function maybeChangedError(key: string, cause: HedgerowError): HedgerowError {
+  const problem = `the alarm of ${JSON.stringify(key)} may have been changed`;
+  return advisingError(
+    problem,
+    cause,
+    "check with `hedgerow actor show` before you repeat the change",
+  );
+}
+
+export function partlyErasedError(key: string, cause: HedgerowError): HedgerowError {
+  return advisingError(`${JSON.stringify(key)} may be only partly erased`, cause, "erase it again");
+}
+
+/** Returns `cause` itself if a node has already added this fix. */
+function advisingError(problem: string, cause: HedgerowError, fix: string): HedgerowError {
+  if (cause.message.includes(`): ${fix}`)) return cause;
+  return new HedgerowError("outcome_unknown", `${problem} (${cause.message}): ${fix}`, { cause });
+}

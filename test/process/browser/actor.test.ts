@@ -1,7 +1,7 @@
 // The dashboard's view of one actor, in headless Chromium.
 import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
-import type { Browser, Page } from "playwright-core";
+import type { Browser, Page, Route } from "playwright-core";
 import { createClient } from "../../../src/client/client.ts";
 import { actor, silentLogger } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -100,6 +100,10 @@ testInBrowser("an actor's alarm is retried, set and canceled, and no other key's
   await click(page, "Set an alarm of subs/1");
   await page.locator("#proceed").click();
   await shown(page, "#confirm-error", "The alarm has no time");
+  await page.getByLabel("Name", { exact: true }).fill("renew");
+  await page.locator("#alarm-time").fill("2020-01-02T03:04:05");
+  await page.locator("#proceed").click();
+  await shown(page, "#confirm-error", "This time is in the past: correct it, or press Now");
   await page.getByLabel("Name", { exact: true }).fill("renw");
   const year = new Date().getFullYear() + 2;
   await page.locator("#alarm-time").fill(`${year}-01-02T03:04:05`);
@@ -118,7 +122,7 @@ testInBrowser("an actor's alarm is retried, set and canceled, and no other key's
 testInBrowser(
   "a spoiled state is repaired from its history, and a deleted one gets back only the alarm that the user sets",
   async () => {
-    const { page, problems, sub, alarmsOf } = await openSubscription(1200);
+    const { page, problems, node, sub, alarmsOf } = await openSubscription(1200);
     const alarms = await alarmsOf("subs/1");
     await shown(page, "#history-note", "A replaced version is kept for 30 d.");
     await click(page, "Edit");
@@ -152,7 +156,10 @@ testInBrowser(
     await click(page, "Now");
     expect(await violations(page)).toEqual([]);
     await page.locator("#proceed").click();
-    await shown(page, "#confirm-error", /^The state is reverted, but .*chrage/);
+    await shown(page, "#confirm-error", /does not declare the alarm chrage: give charge or renew/);
+    expect(await node.getEntry("subs/1")).toBeNull();
+    for (const name of ["charge", "renew"])
+      await page.locator(`#alarm-names option[value=${name}]`).waitFor({ state: "attached" });
     await page.getByLabel("Name", { exact: true }).fill("charge");
     await confirm(page, "Reverted subs/1. Set the alarm charge of subs/1");
     await shown(page, "#value", '"charge"');
@@ -176,6 +183,44 @@ testInBrowser("an actor is erased once its key is typed, and no other actor is",
   expect(await keys()).toEqual(before.filter((key) => key.includes("subs/10")));
   expect(problems).toEqual([]);
 });
+
+testInBrowser(
+  "a change says that the alarm had attempts, has fired, or may have been changed",
+  async () => {
+    const { page, node } = await openSubscription(1200);
+    const interrupted = { at: Date.now() + DAY_MS, attempts: 1, unended: 1 };
+    await node.put(
+      "__timers/subs/1",
+      JSON.stringify({ charge: { attempts: 2, error: DECLINED }, renew: interrupted }),
+    );
+    await shown(page, "#actor-alarms li", DECLINED);
+    await click(page, "Set time of the alarm renew");
+    await confirm(page, "It had 1 failed or interrupted attempt: check for effects outside");
+
+    const failWith = async (
+      method: string,
+      respond: (route: Route) => Promise<void>,
+      text: string | RegExp,
+    ) => {
+      await page.route(`**/${method}`, respond, { times: 1 });
+      await page.locator("#proceed").click();
+      await shown(page, "#confirm-error", text);
+    };
+    const fired = "the alarm has fired while the change waited";
+    const headers = { "grpc-status": "6", "grpc-message": fired };
+    await click(page, "Cancel the alarm charge");
+    await failWith("ChangeAlarm", (route) => route.fulfill({ headers }), fired);
+    await failWith(
+      "ChangeAlarm",
+      (route) => route.abort(),
+      /may have been changed: .*look at the actor before/,
+    );
+    await confirm(page, `such as a charge. Last error: ${DECLINED}`);
+    await click(page, "Erase subs/1");
+    await page.getByLabel("To confirm, type the key").fill("subs/1");
+    await failWith("EraseActor", (route) => route.abort(), "partly erased: erase it again");
+  },
+);
 
 testInBrowser("a reader sees an actor's alarms and history, and no button", async () => {
   const { page, problems } = await openSubscription(1200, ALARM_TOKENS.ro);

@@ -3,6 +3,8 @@ import { button, byId, type Child, show, showText } from "./dom.ts";
 import { sleep } from "./time.ts";
 
 const NOTICE_MS = 8_000;
+/** A long notice, such as a warning, stays until a slow reader has read it. */
+const NOTICE_MS_PER_CHARACTER = 150;
 
 const ACCESS_NOTES: Readonly<Record<PageAccess, string>> = {
   write: "Read and write",
@@ -87,6 +89,6 @@ export function confirmAction(action: PageAction): void {
 async function showNotice(text: string): Promise<void> {
   const notice = ++notices;
   showText("notice", text);
-  await sleep(NOTICE_MS);
+  await sleep(Math.max(NOTICE_MS, text.length * NOTICE_MS_PER_CHARACTER));
   if (notice === notices) showText("notice", "");
 }

@@ -3,7 +3,7 @@ import type { SeenActor } from "./actor.ts";
 import { setAlarm } from "./alarm-actions.ts";
 import { AlarmForm } from "./alarm-form.ts";
 import { alarmList } from "./alarms.ts";
-import { CallError, call, HANDLER_WAIT_MS, INVALID_ARGUMENT, reasonOf } from "./api.ts";
+import { CallError, changeActor, INVALID_ARGUMENT, reasonOf } from "./api.ts";
 import { type Child, counted, element } from "./dom.ts";
 import { duration } from "./time.ts";
 
@@ -21,7 +21,7 @@ export function deleteActorAction(deletion: PageAction, actor: SeenActor): PageA
 
 /** Extends the revert of a key by the actor's present alarms, and an offer to set one. */
 export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor): PageAction {
-  const form = new AlarmForm(alarms);
+  const form = new AlarmForm(key, alarms);
   const choice = element("input", { type: "checkbox" });
   form.element.hidden = true;
   choice.onchange = () => {
@@ -42,7 +42,7 @@ export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor
       form.element,
     ],
     async perform() {
-      const alarm = choice.checked ? form.read() : null;
+      const alarm = choice.checked ? await form.read() : null;
       // After a refused alarm, the next click must not write the state again.
       if (!isReverted) await revert.perform();
       isReverted = true;
@@ -85,7 +85,8 @@ export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
         typed.focus();
         throw new CallError(INVALID_ARGUMENT, `Nothing is erased: type ${key} to confirm.`);
       }
-      const erased = await call("EraseActor", { key }, HANDLER_WAIT_MS);
+      const advice = `${key} may be only partly erased: erase it again.`;
+      const erased = await changeActor("EraseActor", { key }, advice);
       const parts = [counted(erased.alarms ?? 0, "alarm"), counted(erased.ids ?? 0, "id")];
       return `Erased ${key}, with ${parts.join(" and ")}.`;
     },

@@ -1,8 +1,8 @@
 import type { PageAction } from "./actions.ts";
 import { AlarmForm, type TypedAlarm } from "./alarm-form.ts";
 import { alarmError, alarmList, alarmTitle } from "./alarms.ts";
-import { type AlarmJson, CallError, call, HANDLER_WAIT_MS } from "./api.ts";
-import { element } from "./dom.ts";
+import { type AlarmJson, CallError, CONFLICT, changeActor, hasCode, reasonOf } from "./api.ts";
+import { counted, element } from "./dom.ts";
 import { fullTime } from "./time.ts";
 
 // Changes of one alarm of exactly one key. The key's owner makes each change after its running handler.
@@ -30,20 +30,24 @@ export function setAlarmAction(
   present: readonly AlarmJson[],
   moved?: AlarmJson,
 ): PageAction {
-  const form = new AlarmForm(present, moved);
+  const form = new AlarmForm(key, present, moved);
   return {
     question: `Set ${moved ? `the time of ${alarmTitle(moved.name)}` : "an alarm"} of ${key}?`,
     details: [form.element],
     verb: "Set alarm",
-    perform: async () => await setAlarm(key, form.read()),
+    perform: async () => await setAlarm(key, await form.read()),
   };
 }
 
 /** Resolves to the notice for the user. Throws a `CallError`, also if the alarm has fired meanwhile. */
 export async function setAlarm(key: string, { name, time }: TypedAlarm): Promise<string> {
   const title = `${alarmTitle(name)} of ${key}`;
-  const { changed, fired } = await changeAlarm({ key, name, set: new Date(time).toISOString() });
-  if (changed || !fired) return `Set ${title} to ${fullTime(time)}.`;
+  const { changed, fired, previous } = await changeAlarm({
+    key,
+    name,
+    set: new Date(time).toISOString(),
+  });
+  if (changed || !fired) return `Set ${title} to ${fullTime(time)}.${attemptsWarning(previous)}`;
   const fix = "set it again only if its work must run once more";
   throw new CallError(Number.NaN, `Not set, since ${title} has fired meanwhile: ${fix}.`);
 }
@@ -59,13 +63,28 @@ export function cancelAlarmAction(alarm: AlarmJson): PageAction {
     dismissal: "Keep it",
     isDestructive: true,
     async perform() {
-      const { changed, fired } = await changeAlarm({ key, name, cancel: true });
-      if (!fired) return `Canceled ${title}.`;
-      return `Too late: ${title} has fired meanwhile.${changed ? " Its next time is canceled." : ""}`;
+      const { changed, fired, previous } = await changeAlarm({ key, name, cancel: true });
+      if (!fired) return `Canceled ${title}.${attemptsWarning(previous)}`;
+      return `Too late: ${title} has fired meanwhile.${changed ? ` Its next time is canceled.${attemptsWarning(previous)}` : ""}`;
     },
   };
 }
 
-function changeAlarm(request: object) {
-  return call("ChangeAlarm", request, HANDLER_WAIT_MS);
+/** A further sentence for the notice, or none. The change has dropped the only record of the alarm's attempts. */
+function attemptsWarning(previous: AlarmJson | undefined): string {
+  if (!previous?.attempts) return "";
+  const count = counted(previous.attempts, "failed or interrupted attempt");
+  const last = previous.error ? `Last error: ${previous.error}` : "No error was stored.";
+  return ` It had ${count}: check for effects outside that the state lacks, such as a charge. ${last}`;
+}
+
+async function changeAlarm(request: object) {
+  const advice =
+    "The alarm may have been changed: close this dialog, and look at the actor before you repeat the change.";
+  try {
+    return await changeActor("ChangeAlarm", request, advice);
+  } catch (error) {
+    // The node says that the alarm has fired. With this code, the page would report a changed state instead.
+    throw hasCode(error, CONFLICT) ? new CallError(Number.NaN, reasonOf(error)) : error;
+  }
 }

@@ -1,6 +1,11 @@
-import { type AlarmJson, CallError, INVALID_ARGUMENT } from "./api.ts";
+import { alarmTitle } from "./alarms.ts";
+import { type AlarmJson, CallError, call, INVALID_ARGUMENT, reasonOf } from "./api.ts";
 import { button, element } from "./dom.ts";
 import { fullTime, localTimeText, now, relativeTime } from "./time.ts";
+
+/** Milliseconds that a time may lie in the past. An earlier time is probably mistyped, and would fire the alarm at once. */
+const MAX_PAST_MS = 60_000;
+const PAST_TIME = "This time is in the past: correct it, or press Now to fire the alarm at once.";
 
 /** An alarm as the user has typed it. */
 export interface TypedAlarm {
@@ -21,22 +26,23 @@ export class AlarmForm {
     autocapitalize: "off",
     spellcheck: "false",
   });
+  readonly #names = element("datalist", { id: "alarm-names" });
   readonly #time = element("input", { id: "alarm-time", type: "datetime-local", step: "1" });
   readonly #effect = element("p", { id: "alarm-effect", class: "note", role: "status" });
 
   /** With `moved`, the form asks only for the new time of that alarm. */
   constructor(
+    private readonly key: string,
     private readonly present: readonly AlarmJson[],
     moved?: AlarmJson,
   ) {
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    const names = present.map(({ name }) => (name ? element("option", { value: name }) : null));
     const nameField = element(
       "div",
       {},
       element("label", { for: "alarm-name" }, "Name"),
       this.#name,
-      element("datalist", { id: "alarm-names" }, ...names),
+      this.#names,
     );
     const nowButton = button("Now", () => this.#fillTime(now()));
     this.element = element(
@@ -50,14 +56,34 @@ export class AlarmForm {
     this.element.oninput = () => this.#showEffect();
     this.#name.value = moved?.name ?? "";
     if (moved?.time) this.#fillTime(Date.parse(moved.time));
+    if (moved === undefined) void this.#suggestNames();
   }
 
-  /** Throws a `CallError` while the time is incomplete. */
-  read(): TypedAlarm {
-    const typed = this.#typed();
-    if (!Number.isNaN(typed.time)) return typed;
-    this.#time.focus();
-    throw new CallError(INVALID_ARGUMENT, "The alarm has no time: choose a date and a time.");
+  /** Throws a `CallError` for an incomplete or past time, and for a name that the actor's owner does not declare. */
+  async read(): Promise<TypedAlarm> {
+    const { name, time } = this.#typed();
+    if (Number.isNaN(time)) refuse(this.#time, "The alarm has no time: choose a date and a time.");
+    if (isPast(time)) refuse(this.#time, PAST_TIME);
+    const declared = await this.#readDeclared();
+    if (declared === null || declared.includes(name)) return { name, time };
+    const choice = declared.map((each) => each || "no name").join(" or ");
+    const fix = choice === "" ? "roll out its handler first" : `give ${choice}`;
+    return refuse(this.#name, `The actor's service does not declare ${alarmTitle(name)}: ${fix}.`);
+  }
+
+  /** Resolves to null if the key has no owner that responds. */
+  async #readDeclared(): Promise<readonly string[] | null> {
+    const { declared } = await call("GetActor", { key: this.key });
+    return declared ? (declared.names ?? []) : null;
+  }
+
+  async #suggestNames(): Promise<void> {
+    const declared = await this.#readDeclared().catch((error: unknown) => {
+      this.#effect.textContent = `The declared alarms are unknown: ${reasonOf(error)}`;
+      return null;
+    });
+    const names = (declared ?? this.present.map(({ name = "" }) => name)).filter(Boolean);
+    this.#names.replaceChildren(...names.map((value) => element("option", { value })));
   }
 
   #typed(): TypedAlarm {
@@ -75,6 +101,16 @@ export class AlarmForm {
     const isMoved = replaced !== undefined && Math.abs(Date.parse(replaced) - time) >= 1_000;
     const instead = isMoved ? `, instead of ${fullTime(Date.parse(replaced))}` : "";
     const when = time <= now() ? "at once" : relativeTime(time);
-    this.#effect.textContent = Number.isNaN(time) ? "" : `It fires ${when}${instead}.`;
+    const effect = isPast(time) ? PAST_TIME : `It fires ${when}${instead}.`;
+    this.#effect.textContent = Number.isNaN(time) ? "" : effect;
   }
+}
+
+function isPast(time: number): boolean {
+  return time < now() - MAX_PAST_MS;
+}
+
+function refuse(field: HTMLElement, problem: string): never {
+  field.focus();
+  throw new CallError(INVALID_ARGUMENT, problem);
 }

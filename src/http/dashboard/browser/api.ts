@@ -8,7 +8,9 @@ import { timeLimit } from "./time.ts";
 // response with a status from 400 to the console, even if the page expects the error.
 
 /** gRPC status codes that the page handles. */
+const CANCELED = 1;
 export const INVALID_ARGUMENT = 3;
+const TIMEOUT = 4;
 export const CONFLICT = 6;
 export const NOT_SUPPORTED = 12;
 const UNAUTHENTICATED = 16;
@@ -77,12 +79,15 @@ interface Methods {
   AlarmCounts: Json<api.AlarmCountsResponse>;
   Alarms: { readonly alarms: readonly AlarmJson[]; readonly next: string };
   RetryAlarms: Json<api.RetryAlarmsResponse>;
-  ChangeAlarm: Pick<api.ChangeAlarmResponse, "changed" | "fired">;
+  GetActor: Pick<Json<api.GetActorResponse>, "declared">;
+  ChangeAlarm: Pick<api.ChangeAlarmResponse, "changed" | "fired"> & {
+    readonly previous?: AlarmJson;
+  };
   EraseActor: Json<api.EraseActorResponse>;
 }
 
 /** The methods of ActorService. All others belong to HedgerowService. */
-const ACTOR_METHODS: readonly (keyof Methods)[] = ["ChangeAlarm", "EraseActor"];
+const ACTOR_METHODS: readonly (keyof Methods)[] = ["GetActor", "ChangeAlarm", "EraseActor"];
 
 export class CallError extends Error {
   /** `code`: gRPC status code. */
@@ -124,6 +129,21 @@ export async function call<M extends keyof Methods>(
     // Another call may have asked the user meanwhile.
     if (sessionStorage.getItem(TOKEN) === token)
       await askForToken(token === null ? "missing" : "refused");
+  }
+}
+
+/** Like `call`, but waits for the actor's running handler. Adds `advice` to the error if the node's response is missing. */
+export async function changeActor<M extends "ChangeAlarm" | "EraseActor">(
+  method: M,
+  request: object,
+  advice: string,
+): Promise<Methods[M]> {
+  try {
+    return await call(method, request, HANDLER_WAIT_MS);
+  } catch (error) {
+    const isUnknown =
+      error instanceof CallError && [Number.NaN, CANCELED, TIMEOUT].includes(error.code);
+    throw isUnknown ? new CallError(error.code, `${advice} (${error.message})`) : error;
   }
 }
 

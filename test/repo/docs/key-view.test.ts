@@ -15,6 +15,8 @@ const STATES = {
   bob: '{"status":"active","monthly_cents":2050}',
   cyd: '{"status":"suspended","monthly_cents":900}',
   migrated: '{"__hedgerow_version":2,"status":"active","monthly_cents":"in another form"}',
+  mistyped: '{"status":"active","monthly_cents":"12,00"}',
+  priceless: '{"status":"active"}',
   spoiled: '{"status":"active"',
 };
 
@@ -39,12 +41,12 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, GUIDE,
     const report = () => run('psql my_database -U reports -Atc "$QUERY"');
 
     await run(blockWith(GUIDE, "hedgerow schema view"));
-    expect(await report()).toBe("29.50|2\n");
+    expect(await report()).toBe("29.50|4\n");
     await run(blockWith("docs/operate/postgres.md", "pg_dump"));
     for (const restore of ["dropdb", "DROP SCHEMA"]) {
       await run(blockWith(RUNBOOK, restore));
       await run(blockWith(RUNBOOK, "hedgerow schema view"));
-      expect(await report()).toBe("29.50|2\n");
+      expect(await report()).toBe("29.50|4\n");
     }
   }, 120_000);
 });

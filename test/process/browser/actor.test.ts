@@ -157,7 +157,7 @@ testInBrowser(
     expect(await violations(page)).toEqual([]);
     await page.locator("#proceed").click();
     await shown(page, "#confirm-error", /does not declare the alarm chrage: give charge or renew/);
-    expect(await node.getEntry("subs/1")).toBeNull();
+    expect(await node.getEntry("subs/1")).toBeUndefined();
     for (const name of ["charge", "renew"])
       await page.locator(`#alarm-names option[value=${name}]`).waitFor({ state: "attached" });
     await page.getByLabel("Name", { exact: true }).fill("charge");

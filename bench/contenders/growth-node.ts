@@ -56,7 +56,10 @@ const untilDue = ({ atMs }: DueTime): number => Math.max(1_000, atMs - Date.now(
 
 function releaseOf(claim: { readonly signal: AbortSignal; release(): Promise<void> }): Finish {
   return () => {
-    if (claim.signal.aborted) lost++;
+    if (claim.signal.aborted) {
+      lost++;
+      console.error(String(claim.signal.reason));
+    }
     return claim.release();
   };
 }

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -101,8 +101,10 @@ def hold(block: AbstractContextManager[Any]) -> Finish:
     def release() -> None:
         if claim.lost.is_set():
             lost.append(str(claim))
-        with suppress(hedgerow.ClaimLostError):  # counted above
+        try:
             block.__exit__(None, None, None)
+        except hedgerow.ClaimLostError as error:  # counted above
+            print(error, file=sys.stderr)
 
     return release
 

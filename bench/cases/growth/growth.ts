@@ -7,7 +7,7 @@ import { repository } from "../../harness/processes.ts";
 import { buildBinary } from "../client/client-drivers.ts";
 import { forEachConcurrently } from "../postgres/state-cluster.ts";
 import { type Costs, measure } from "./measure.ts";
-import { type Runs, SIZES, tableOf, verdictsOf } from "./report.ts";
+import { overviewOf, type Runs, SIZES, tableOf, verdictsOf } from "./report.ts";
 import { DRIVERS, type Language, type ThingName, THINGS } from "./things.ts";
 
 interface GrowthCase {
@@ -26,19 +26,21 @@ interface GrowthResult {
 /** One case creates its items, while the others mostly wait. */
 const CONCURRENT_CASES = 5;
 
-/** Neighbors run together, so they have different things. */
-const CASES: readonly GrowthCase[] = (Object.keys(DRIVERS) as Language[]).flatMap((language) =>
-  (Object.keys(THINGS) as ThingName[]).map((thing) => ({
-    title: `${thing}, ${language}`,
-    thing,
-    language,
-  })),
-);
+/** Neighbors run together, so they have different things. The slowest client begins, so no long case runs last. */
+const CASES: readonly GrowthCase[] = (Object.keys(DRIVERS) as Language[])
+  .toReversed()
+  .flatMap((language) =>
+    (Object.keys(THINGS) as ThingName[]).map((thing) => ({
+      title: `${thing}, ${language}`,
+      thing,
+      language,
+    })),
+  );
 
-/** Resolves when the last large run that has asked for a turn has created its items. */
+/** Resolves when the last case that has asked for a turn has created its items. */
 let lastCreation = Promise.resolve();
 
-/** The large runs create their items one after another. Together they would not be done before the items are due. */
+/** The cases create their items one after another. Together they would not be done before the items are due. */
 async function takeTurn(): Promise<Disposable> {
   const [previous, own] = [lastCreation, Promise.withResolvers<void>()];
   lastCreation = own.promise;
@@ -50,12 +52,10 @@ async function runCase(
   { title, thing, language }: GrowthCase,
   print: (text: string) => void,
 ): Promise<GrowthResult> {
-  const run = (count: number): Promise<Costs> =>
-    measure(thing, language, count, count === SIZES.large ? takeTurn : undefined);
-  const running = [run(SIZES.fixed), run(SIZES.small), run(SIZES.large)] as const;
-  await Promise.allSettled(running); // a failed run must not leave the others beside the next case
   try {
-    const [fixed, small, large] = await Promise.all(running);
+    const counts = [SIZES.fixed, SIZES.small, SIZES.large];
+    const costs = await measure(thing, language, counts, takeTurn);
+    const [fixed, small, large] = costs as [Costs, Costs, Costs];
     const runs = { fixed, small, large };
     print(`\n${tableOf(title, runs)}`);
     return { title, runs, targets: verdictsOf(runs) };
@@ -84,6 +84,8 @@ export const benchmark: ScriptedBenchmark = {
     await forEachConcurrently(alone, 1, run);
     await forEachConcurrently(together, CONCURRENT_CASES, run);
 
+    cases.sort((a, b) => a.title.localeCompare(b.title));
+    print(`\n${overviewOf(cases)}`);
     const missed = cases.filter(({ targets }) => targets.some(({ met }) => !met));
     const names = missed.map(({ title }) => `; ${title}`).join("");
     const text = `none of ${cases.length} cases misses a target${names}`;

@@ -1,4 +1,4 @@
-// One run of `bench growth`: the life of some items on a new PostgreSQL server with two nodes.
+// One case of `bench growth`: the life of some items. Each size has a new PostgreSQL server with two nodes.
 import { PostgresServer } from "../../../test/kit/postgres/server.ts";
 import { Cluster, type Node } from "../../../test/process/processes.ts";
 import {
@@ -13,6 +13,7 @@ import {
 import { afterPause } from "../client/client-cluster.ts";
 import { buildBinary } from "../client/client-drivers.ts";
 import {
+  type DueTime,
   dueTimeAfter,
   GrowthDriver,
   type Language,
@@ -28,7 +29,7 @@ export type Phase = (typeof PHASES)[number];
 type CpuMs = Readonly<Record<Party, number>>;
 
 export interface Costs {
-  /** Time by which the creation and the failover have overrun the due time. A late run has more idle costs. */
+  /** Time by which the creation and the failover have overrun the due time. */
   readonly lateMs: number;
   /** The start of the processes is in no phase. */
   readonly cpuMs: Readonly<Record<Phase, CpuMs>>;
@@ -49,68 +50,152 @@ export interface Costs {
 const PATIENCE_MS = 60_000;
 /** The idle phase lasts at least this long, also if the creation has used up its time. */
 const MIN_IDLE_MS = 2_000;
+/**
+ * Interval of the periodic reads of watches in the cases with actors. The leader watches their alarms, and so reads past
+ * all other rows: after each 5,000 written keys, or else periodically. With the default of 30 s a small run would end first.
+ */
+const POLL_MS = 2_000;
+const ACTOR_FLAGS = ["--state-prefix", "customers/", "--sync-interval", `${POLL_MS}ms`];
 const STATISTICS = { shared_preload_libraries: "pg_stat_statements" };
 
-/** `takeTurn` resolves when the run may create its items. The run disposes the result afterwards. */
+/**
+ * Runs all sizes through each phase together. A size that ended sooner would miss the work that follows the clock, such
+ * as renewals and periodic reads. `takeTurn` resolves when the items may be created, and its result is disposed afterwards.
+ */
 export async function measure(
   name: ThingName,
   language: Language,
-  count: number,
-  takeTurn?: () => Promise<Disposable>,
-): Promise<Costs> {
-  const { dueAfterMs, mustBeInTime, attaches = false, expiry }: Thing = THINGS[name];
-  await using postgres = await PostgresServer.start(STATISTICS);
-  await postgres.sql("CREATE EXTENSION pg_stat_statements");
-  const flags = ["--store", postgres.url, ...(attaches ? ["--state-prefix", "customers/"] : [])];
-  const binary = await buildBinary(repository);
-  await using cluster = await Cluster.start({ nodes: 2, binary, flags, lease: "" });
-  using nodes = new NodeMeter(cluster);
-  const urls = (await cluster.leaderAndFollowers()).map(({ url }) => url);
-  const job = { things: [name], count, urls, attaches, shareRequests: true };
-  await using driver = await GrowthDriver.start(language, job);
+  counts: readonly number[],
+  takeTurn: () => Promise<Disposable>,
+): Promise<Costs[]> {
+  const { dueAfterMs, mustBeInTime, attaches, expiry }: Thing = THINGS[name];
+  await using stack = new AsyncDisposableStack();
+  const starts = counts.map((count) => GrowthRun.start(stack, name, language, count));
+  await Promise.allSettled(starts); // after a failure, the stack must still get the other processes
+  const runs = await Promise.all(starts);
+  const inEach = <T>(step: (run: GrowthRun) => Promise<T>): Promise<T[]> =>
+    Promise.all(runs.map(step));
+  const endPhase = (phase: Phase): Promise<unknown> => inEach((run) => run.endPhase(phase));
+  const awaitPolls = (): Promise<void> => Bun.sleep(attaches ? POLL_MS : 0);
 
   using turn = new DisposableStack();
-  turn.use(await takeTurn?.());
-  const readCpuMs = async (): Promise<CpuMs> => ({
-    nodes: await nodes.cpuMs(),
-    database: (await treeProcessorTimeUs(postgres.pid)) / 1_000,
-    client: (await processorTimeUs(driver.child)) / 1_000,
-  });
-  const cpuMs = {} as Record<Phase, CpuMs>;
-  let before = await readCpuMs();
-  const endPhase = async (phase: Phase): Promise<void> => {
-    const after = await readCpuMs();
-    const spent = PARTIES.map((party) => [party, after[party] - before[party]]);
-    cpuMs[phase] = Object.fromEntries(spent);
-    before = after;
-  };
+  turn.use(await takeTurn());
+  await inEach((run) => run.beginPhases());
   const due = dueTimeAfter(dueAfterMs);
-  const runPhase = async (phase: "create" | "due" | "end"): Promise<number> => {
-    const lost = await driver.run(phase, due);
-    if (expiry?.after === phase) await nodes.untilExpired(expiry.cause, count);
-    await endPhase(phase);
-    return lost;
-  };
-
-  await runPhase("create");
+  await inEach((run) => run.step("create", due));
   turn.dispose();
   if (mustBeInTime && Date.now() > due.atMs)
-    throw new Error(`${count} ${name} were not created in time: run this case on a quiet machine`);
+    throw new Error(`the ${name} were not created in time: run this case on a quiet machine`);
+  await awaitPolls();
+  await endPhase("create");
+
   // The crash would lose the count of the keys that a late run is expiring.
   if (expiry?.after === "due" && Date.now() > due.atMs - MIN_IDLE_MS)
-    await nodes.untilExpired(expiry.cause, count);
-  await nodes.crashLeader(attaches);
+    await inEach((run) => run.untilExpired());
+  await inEach((run) => run.crashLeader());
   await endPhase("failover");
+
   await Bun.sleep(Math.max(MIN_IDLE_MS, due.atMs - 500 - Date.now()));
   const lateMs = Math.max(0, Date.now() - due.atMs);
-  const handles = { nodes: await nodes.handles(), client: await handlesOf(driver.child) };
+  const handles = await inEach((run) => run.handles());
   await endPhase("idle");
-  await runPhase("due");
-  const lost = await runPhase("end");
-  if (lost > 0) console.error(`${count} ${name}, ${language}: ${driver.log.split("\n", 1)}`);
-  const memoryMb = { nodes: await nodes.peakMb(), client: await peakMemoryMb(driver.child) };
-  nodes.killAll();
-  return { lateMs, cpuMs, memoryMb, handles, lost, ...(await readCounts(postgres)) };
+
+  await inEach((run) => run.step("due", due));
+  await awaitPolls();
+  await endPhase("due");
+  const lost = await inEach((run) => run.step("end", due));
+  await endPhase("end");
+  const totals = await inEach((run) => run.finish());
+  return totals.map((total, i) => ({
+    ...total,
+    lateMs,
+    handles: handles[i] as Costs["handles"],
+    lost: lost[i] as number,
+  }));
+}
+
+/** The processes of one size. */
+class GrowthRun {
+  readonly #cpuMs = {} as Record<Phase, CpuMs>;
+  #before: CpuMs = { nodes: 0, database: 0, client: 0 };
+
+  private constructor(
+    private readonly thing: Thing,
+    private readonly count: number,
+    private readonly postgres: PostgresServer,
+    private readonly nodes: NodeMeter,
+    private readonly driver: GrowthDriver,
+  ) {}
+
+  /** `stack` ends the processes. */
+  static async start(
+    stack: AsyncDisposableStack,
+    name: ThingName,
+    language: Language,
+    count: number,
+  ): Promise<GrowthRun> {
+    const thing: Thing = THINGS[name];
+    const { attaches = false } = thing;
+    const postgres = stack.use(await PostgresServer.start(STATISTICS));
+    await postgres.sql("CREATE EXTENSION pg_stat_statements");
+    const flags = ["--store", postgres.url, ...(attaches ? ACTOR_FLAGS : [])];
+    const binary = await buildBinary(repository);
+    const cluster = stack.use(await Cluster.start({ nodes: 2, binary, flags, lease: "" }));
+    const nodes = stack.use(new NodeMeter(cluster));
+    const urls = (await cluster.leaderAndFollowers()).map(({ url }) => url);
+    const job = { things: [name], count, urls, attaches, shareRequests: true };
+    const driver = stack.use(await GrowthDriver.start(language, job));
+    return new GrowthRun(thing, count, postgres, nodes, driver);
+  }
+
+  async beginPhases(): Promise<void> {
+    this.#before = await this.#readCpuMs();
+  }
+
+  async endPhase(phase: Phase): Promise<void> {
+    const after = await this.#readCpuMs();
+    const spent = PARTIES.map((party) => [party, after[party] - this.#before[party]]);
+    this.#cpuMs[phase] = Object.fromEntries(spent);
+    this.#before = after;
+  }
+
+  /** Returns the number of items that are lost so far. */
+  async step(step: "create" | "due" | "end", due: DueTime): Promise<number> {
+    const lost = await this.driver.run(step, due);
+    if (this.thing.expiry?.after === step) await this.untilExpired();
+    if (step === "end" && lost > 0)
+      console.error(`\n${lost} of ${this.count} are lost: ${this.driver.log.split("\n", 1)}`);
+    return lost;
+  }
+
+  async untilExpired(): Promise<void> {
+    const { expiry } = this.thing;
+    if (expiry !== undefined) await this.nodes.untilExpired(expiry.cause, this.count);
+  }
+
+  crashLeader(): Promise<void> {
+    return this.nodes.crashLeader(this.thing.attaches ?? false);
+  }
+
+  async handles(): Promise<Costs["handles"]> {
+    return { nodes: await this.nodes.handles(), client: await handlesOf(this.driver.child) };
+  }
+
+  /** Kills the nodes, and reads the totals. */
+  async finish(): Promise<Omit<Costs, "lateMs" | "handles" | "lost">> {
+    const { nodes, driver, postgres } = this;
+    const memoryMb = { nodes: await nodes.peakMb(), client: await peakMemoryMb(driver.child) };
+    nodes.killAll();
+    return { cpuMs: this.#cpuMs, memoryMb, ...(await readCounts(postgres)) };
+  }
+
+  async #readCpuMs(): Promise<CpuMs> {
+    return {
+      nodes: await this.nodes.cpuMs(),
+      database: (await treeProcessorTimeUs(this.postgres.pid)) / 1_000,
+      client: (await processorTimeUs(this.driver.child)) / 1_000,
+    };
+  }
 }
 
 /** Measures the nodes of a cluster, including the one that it has killed. */

@@ -74,7 +74,6 @@ export function verdictsOf(runs: Runs): Verdict[] {
 }
 
 export function tableOf(title: string, runs: Runs): string {
-  const whole = (value: number): string => Math.round(value).toLocaleString("en-US");
   const line = (name: string, cells: readonly string[]): string =>
     (name.padEnd(26) + cells.map((cell) => cell.padStart(11)).join("")).trimEnd();
   const rows = FIGURES.map((figure) => {
@@ -83,4 +82,34 @@ export function tableOf(title: string, runs: Runs): string {
   });
   const header = line(title, [...Object.values(SIZES).map(whole), "ratio"]);
   return [header, ...rows, ...verdictsOf(runs).map(verdictLine)].join("\n");
+}
+
+/** The columns of the overview: a figure's title, its heading, and the format of its value. */
+const COLUMNS = [
+  ...PARTIES.map((party) => ({
+    title: `${party}: CPU ms`,
+    heading: `${party}, CPU s`,
+    format: (ms: number): string => (ms / 1_000).toFixed(1),
+  })),
+  ...["statements", "rows read"].map((title) => ({ title, heading: title, format: whole })),
+];
+
+/** The Markdown table of docs/internals/benchmarks.md: the costs of the large size, each with its ratio. */
+export function overviewOf(
+  cases: readonly { readonly title: string; readonly runs?: Runs }[],
+): string {
+  const cellsOf = (runs: Runs | undefined): string[] =>
+    COLUMNS.map(({ title, format }) => {
+      if (runs === undefined) return "failed";
+      const figure = FIGURES.find((each) => each.title === title) as Figure;
+      return `${format(figure.read(runs.large))} (${ratioOf(figure, runs)?.toFixed(1)})`;
+    });
+  const header = ["items, client", ...COLUMNS.map(({ heading }) => heading)];
+  const rows = cases.map(({ title, runs }) => [title, ...cellsOf(runs)]);
+  const lines = [header, header.map(() => "---"), ...rows];
+  return lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+function whole(value: number): string {
+  return Math.round(value).toLocaleString("en-US");
 }

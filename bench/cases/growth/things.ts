@@ -6,6 +6,8 @@
 // - `create` creates the items, with 64 callers.
 // - `due` waits until each job or alarm has run. It releases each lock or permit, and sends one change to each watch or topic.
 // - `end` closes the client.
+//
+// A driver writes the reason for each lost lock or permit to stderr.
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import type { Subprocess } from "bun";
@@ -13,7 +15,7 @@ import { killProcess, repository, track } from "../../harness/processes.ts";
 import { goProgram, nodeProgram, pythonProgram } from "../client/client-drivers.ts";
 
 export interface Thing {
-  /** Time from the start of the creation until the items are due. It is the same at each size, and so is the idle cost. */
+  /** Time from the start of the creation until the items are due. */
   readonly dueAfterMs: number;
   /** Whether an item that is created after the due time never comes due. */
   readonly mustBeInTime?: boolean;
@@ -30,8 +32,8 @@ export const THINGS = {
   actors: { dueAfterMs: 35_000, attaches: true },
   ids: { dueAfterMs: 35_000, attaches: true, expiry: { cause: "ttl", after: "due" } },
   "ttl keys": { dueAfterMs: 20_000, expiry: { cause: "ttl", after: "due" } },
-  locks: { dueAfterMs: 20_000, isRenewed: true },
-  semaphores: { dueAfterMs: 20_000, isRenewed: true },
+  locks: { dueAfterMs: 15_000, isRenewed: true },
+  semaphores: { dueAfterMs: 15_000, isRenewed: true },
   "ephemeral keys": { dueAfterMs: 20_000, expiry: { cause: "ephemeral", after: "end" } },
   watches: { dueAfterMs: 25_000 },
   topics: { dueAfterMs: 20_000 },

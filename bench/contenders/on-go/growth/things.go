@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"sync"
 	"time"
 
@@ -122,7 +123,8 @@ type claim interface {
 
 func releaseOf(held claim) finish {
 	return func() {
-		if held.Err() != nil {
+		if err := held.Err(); err != nil {
+			log.Print(err)
 			lost.Add(1)
 		}
 		held.Release()

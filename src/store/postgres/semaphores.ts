@@ -1,4 +1,3 @@
-import { RecentMap } from "../../runtime/recent-map.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fencedError, timeLeft } from "../calls.ts";
 import { checkChanges } from "../argument-checks.ts";
@@ -16,6 +15,7 @@ import {
   semaphoreName,
   semaphoreRows,
 } from "../semaphore-rows.ts";
+import { RememberedSemaphores } from "./remembered-semaphores.ts";
 import { GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
 import type { LogLanes } from "./keys/log.ts";
 import {
@@ -36,8 +36,6 @@ import type { Tables } from "./schema/tables.ts";
 /** Microseconds for which rows of drained semaphores stay. A change that was planned earlier must find them. */
 const DRAINED_MICROS = 3_600_000_000;
 const FIRST_HASH = "00000000-0000-0000-0000-000000000000";
-/** Maximum semaphores whose rows a node remembers, and maximum rows of each. */
-const MAX_REMEMBERED = { semaphores: 1_000, rows: 32 };
 
 /** Maximum semaphores in one read, since each may have thousands of rows. */
 const MAX_READ = 64;
@@ -82,11 +80,9 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       ORDER BY l.timestamp, l.key`,
     valuesOf: (keys) => [keys.map(keyHash), keys],
   });
-  /** All rows of small semaphores at this node's last read or change, by key. */
-  const remembered = new RecentMap<
-    string,
+  const remembered = new RememberedSemaphores<
     Pick<Plan, "version"> & { readonly rows: readonly StoredRow[] }
-  >(MAX_REMEMBERED.semaphores);
+  >();
 
   /**
    * Plans a change without a read; null if the remembered rows do not allow all of it. The write checks the version.
@@ -113,7 +109,7 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
     if (rows === null || version === undefined) return;
     const replaced = new Set([...remove, ...insert].map(rowName));
     const after = [...rows.filter((row) => !replaced.has(rowName(row))), ...insert];
-    if (after.length <= MAX_REMEMBERED.rows) remembered.set(key, { version, rows: after });
+    remembered.set(key, { version, rows: after });
   }
 
   /** Reads only the rows that the changes need. Their number does not depend on other owners' permits. */
@@ -225,7 +221,7 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       const found = await reader.read(key, options);
       const rows = found.filter((row): row is ReadRow & StoredRow => row.key !== null);
       const version = found[0]?.version ?? null;
-      if (rows.length <= MAX_REMEMBERED.rows) remembered.set(key, { version, rows });
+      remembered.set(key, { version, rows });
       return semaphoreRows(decodeRows(name, rows));
     },
 

@@ -160,3 +160,25 @@ describeWithPostgres("concurrent calls for locks on PostgreSQL", () => {
     });
   }
 });
+
+describeWithPostgres("thousands of semaphores with one permit each on PostgreSQL", () => {
+  test("are released without another read of their rows", async () => {
+    await using server = await PostgresServer.start({ autovacuum: "off" });
+    const store = await openTables("q5", server);
+    const permit = { owner: "o", holder: "a:1", incarnation: 1, grant: "g", detached: false };
+    const [batches, size] = [30, 100];
+    for (const change of [{ acquire: [permit] }, { release: [permit] }]) {
+      for (let batch = 0; batch < batches; batch++) {
+        const names = Array.from({ length: size }, (_, n) => `${batch}-${n}`);
+        const none = { limit: 1, acquire: [], release: [] };
+        await store.semaphores.change(
+          names.map((semaphore) => ({ ...none, ...change, semaphore })),
+          null,
+        );
+      }
+    }
+    await store.close();
+    // The writes read three index entries for each semaphore, and a further read would double that.
+    expect(await countRowsRead(server)).toBeWithin(2 * batches * size, 4 * batches * size);
+  });
+});

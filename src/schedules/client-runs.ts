@@ -3,7 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
 import { checkAcquisitionId } from "../lock/unconfirmed-grants.ts";
-import { LINGER_MS, type RunResult, timedOutResult } from "../portable/call-job.ts";
+import { type RunResult, timedOutResult } from "../portable/call-job.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
@@ -28,6 +28,11 @@ const MAX_WAITING = 10_000;
 const MAX_RUNNING = 10_000;
 /** Milliseconds without a renewal after which a client may have crashed. Clients renew each second. */
 const RENEWAL_OVERDUE_MS = 2_000;
+/**
+ * Milliseconds after its timeout at which the node ends an attempt that is still renewed. Its job may have returned in
+ * time, so this must outlast the report of an outcome during a failover.
+ */
+const REPORT_WITHIN_MS = 60_000;
 
 export interface RunRequest extends WantedRun {
   /** Whether the client's process has declared the schedule in an earlier call. */
@@ -123,9 +128,10 @@ export class ClientRuns {
   async renew(name: string, token: string, call: CallOptions): Promise<RunRenewal> {
     const { runtime, locks } = this.parts;
     const known = this.#running.get(name);
-    // Before its timeout an attempt ends with its lock, so the renewal itself fails then.
-    const isInTime = known?.token === token && wallMs(runtime.clock) < known.timeoutAt;
-    const isTimedOut = !isInTime && (await this.#checkTimeout(name, token, call));
+    const overdueMs = known?.token === token ? wallMs(runtime.clock) - known.timeoutAt : Infinity;
+    // Until the node ends it, an attempt ends with its lock, so the renewal itself fails then.
+    const isTimedOut =
+      overdueMs < REPORT_WITHIN_MS ? overdueMs >= 0 : await this.#checkTimeout(name, token, call);
     const { heldForMs } = await this.#starts
       .measure(
         name,
@@ -159,15 +165,11 @@ export class ClientRuns {
 
   /**
    * Records the result of an attempt, and releases the schedule's lock. Idempotent. Throws `claim_lost` if another
-   * process has taken the lock first.
+   * process has taken the lock first. A late result counts as given: only the client knows when its job has returned.
    */
   async finish(name: string, token: string, end: RunResult, call: CallOptions): Promise<StoredRun> {
     let state = await this.#starts.measure(name, this.#stateWith(name, token, call));
-    if (openRun(state)?.token === token) {
-      const isLate = this.#overdueMs(state) >= 0;
-      const actual = isLate ? timedOutResult(state.timeoutMs ?? 0) : end;
-      state = await this.#record(name, state, actual, token, call);
-    }
+    if (openRun(state)?.token === token) state = await this.#record(name, state, end, token, call);
     await this.parts.locks.leases.release(`${SCHEDULE_PREFIX}${name}`, token, call);
     this.parts.peers.hosted.end(name, token);
     const run = state.runs.find((each) => each.token === token) as StoredRun;
@@ -240,8 +242,8 @@ export class ClientRuns {
   async #checkTimeout(name: string, token: string, call: CallOptions): Promise<boolean> {
     const state = await this.#stateWith(name, token, call);
     if (openRun(state)?.token !== token) throw runLostError(name);
-    const overdueMs = this.#overdueMs(state);
-    if (overdueMs >= LINGER_MS) {
+    const overdueMs = wallMs(this.parts.runtime.clock) - timeoutAt(state);
+    if (overdueMs >= REPORT_WITHIN_MS) {
       // The lock is left to expire, since the client may not get this response.
       await this.#record(name, state, timedOutResult(state.timeoutMs ?? 0), token, call);
       throw runLostError(name);
@@ -257,11 +259,6 @@ export class ClientRuns {
     const state = await this.parts.rows.state(name, call);
     if (state?.runs.some((run) => run.token === token)) return state;
     throw runLostError(name);
-  }
-
-  /** Milliseconds since the timeout of the running attempt; negative before it. */
-  #overdueMs(state: ScheduleState): number {
-    return wallMs(this.parts.runtime.clock) - timeoutAt(state);
   }
 
   async #record(

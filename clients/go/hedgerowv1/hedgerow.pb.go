@@ -10139,8 +10139,8 @@ type RenewRunResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// You hold the attempt for this long from when you sent the request. Measure with a monotonic clock.
 	Lease *durationpb.Duration `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
-	// Whether the attempt's `timeout` has elapsed. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
-	// timeout.
+	// Whether the attempt's `timeout` has elapsed. If the job still runs, stop it, and report `timed_out` in FinishRun.
+	// Renewals fail a minute after the timeout.
 	TimedOut      bool `protobuf:"varint,2,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10360,8 +10360,8 @@ type FinishRunRequest struct {
 	// The `token` of the response with which you got the attempt.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
-	// again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
-	// `timed_out`.
+	// again at once, and the attempt does not count towards `attempts`. Report `timed_out` for a job that you have stopped
+	// at its `timeout`: the node records your outcome, however late it arrives.
 	Outcome string `protobuf:"bytes,3,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Reason for an outcome other than `ok`. The history keeps the first 500 characters.
 	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`

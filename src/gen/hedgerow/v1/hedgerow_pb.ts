@@ -5221,8 +5221,8 @@ export type RenewRunResponse = Message<"hedgerow.v1.RenewRunResponse"> & {
   lease?: Duration | undefined;
 
   /**
-   * Whether the attempt's `timeout` has elapsed. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
-   * timeout.
+   * Whether the attempt's `timeout` has elapsed. If the job still runs, stop it, and report `timed_out` in FinishRun.
+   * Renewals fail a minute after the timeout.
    *
    * @generated from field: bool timed_out = 2;
    */
@@ -5336,8 +5336,8 @@ export type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
 
   /**
    * `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
-   * again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
-   * `timed_out`.
+   * again at once, and the attempt does not count towards `attempts`. Report `timed_out` for a job that you have stopped
+   * at its `timeout`: the node records your outcome, however late it arrives.
    *
    * @generated from field: string outcome = 3;
    */

@@ -75,6 +75,7 @@ export class ClientRuns {
   readonly #dueWaits: DueWaits;
   readonly #starts: StartWindow;
   #waiting = 0;
+  readonly #polls = new Set<Promise<unknown>>();
   /** The attempt that this node has last seen running, by the schedule's name. It saves each renewal a read. */
   readonly #running = new RecentMap<string, { token: string; timeoutAt: number }>(MAX_RUNNING);
 
@@ -83,8 +84,13 @@ export class ClientRuns {
     private readonly stopping: AbortSignal,
   ) {
     this.workers = new ClientWorkers(parts);
-    this.#dueWaits = new DueWaits(parts.runtime.clock, this.workers);
+    this.#dueWaits = new DueWaits(parts.runtime.clock, this.workers, stopping);
     this.#starts = new StartWindow(parts.runtime.clock, stopping);
+  }
+
+  /** The polls in progress that may begin an attempt. At a stop they withdraw it, which needs its lock and a leader. */
+  get polls(): Promise<unknown>[] {
+    return [...this.#polls];
   }
 
   /**
@@ -199,7 +205,7 @@ export class ClientRuns {
     const acquisition = request.acquisitionId || undefined;
     const admit: PollingProcess<LeasedRun>["admit"] = async (poll) => {
       using start = await this.#starts.enter({ signal, timeoutMs: beginBy - clock.now() });
-      const polled = start && (await poll());
+      const polled = start && (await this.#track(poll()));
       // A client with an id limits its own starts, and may have no reason to renew for a second.
       if (polled !== null && "held" in polled && !acquisition) start?.keepFor(name);
       return polled;
@@ -208,6 +214,11 @@ export class ClientRuns {
     if (acquisition === undefined) return caller;
     const regain = (run: StoredRun) => this.#regain(name, run, { signal });
     return { ...caller, acquisition, regain };
+  }
+
+  #track<T>(poll: Promise<T>): Promise<T> {
+    this.#polls.add(poll);
+    return poll.finally(() => this.#polls.delete(poll));
   }
 
   /** Hands a started attempt to its client. */

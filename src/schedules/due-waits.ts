@@ -30,7 +30,13 @@ export class DueWaits {
   constructor(
     private readonly clock: Clock,
     private readonly workers: ClientWorkers,
-  ) {}
+    stopping: AbortSignal,
+  ) {
+    // The stop fails the queued polls before their calls have ended, and the workers would log that.
+    onAbort(stopping, () => {
+      for (const { end } of this.#watches.values()) end.abort(stopping.reason);
+    });
+  }
 
   /** Returns the positions of the due schedules. If none is due, throws the signal's reason or the error of a failed poll. */
   async wait(wanted: readonly WantedRun[], waitMs: number, signal: AbortSignal): Promise<number[]> {

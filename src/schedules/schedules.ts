@@ -137,12 +137,13 @@ export class Schedules {
 
   /**
    * Begins no further attempt, and aborts the signals of running jobs after their `graceMs`. Resolves when their
-   * outcomes are written. Returns null if the program has no schedule.
+   * outcomes are written, and clients' undelivered attempts are withdrawn. Returns null if there is nothing to wait for.
    */
   stop(): Promise<void> | null {
     this.#stopping.abort(new HedgerowError("stopped", "the node is stopping"));
     const limitMs = this.graceMs + LINGER_MS + RECORD_MS;
-    return untilEnded(this.options.runtime.clock, [...this.#workers.values()], limitMs);
+    const work = [...this.#workers.values(), ...this.clients.polls];
+    return untilEnded(this.options.runtime.clock, work, limitMs);
   }
 
   /** Milliseconds since the program or a client of this node has declared it; undefined if the node remembers neither. */

@@ -18,7 +18,7 @@ import (
 const (
 	// Time for a job to return after its context has ended. A timeout is then reported while the job still runs.
 	jobStopTimeout = 5 * time.Second
-	// Delay after a failed request for an attempt.
+	// Delay after a failed request for an attempt, or a failed report of its outcome.
 	scheduleRetryDelay = time.Second
 	// Maximum bytes of a job's error in FinishRun.
 	maxJobError = 1000
@@ -271,8 +271,23 @@ func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
 		text := err.Error()
 		request.Error = strings.ToValidUTF8(text[:min(len(text), maxJobError)], "")
 	}
-	if err := s.finish(ctx, run.Held.claim, request); err != nil {
+	if err := s.report(ctx, run.Held.claim, request); err != nil {
 		logger.Error("the outcome of a scheduled job is not recorded", "error", err)
+	}
+}
+
+// report retries through an outage until the schedule ends, since a job without an outcome runs again.
+func (s *schedule) report(ctx context.Context, held *claim, request *pb.FinishRunRequest) error {
+	var outage failureFilter
+	for {
+		err := s.finish(ctx, held, request)
+		if err == nil || hasEnded(ctx) || !asError(err).isTransient() {
+			return err
+		}
+		if outage.admit(asError(err)) {
+			s.logger.Warn("a schedule cannot run: trying again", "error", err)
+		}
+		sleep(ctx, scheduleRetryDelay)
 	}
 }
 

@@ -10,6 +10,7 @@ import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import { CancelableWait } from "../claims/cancelable-wait.ts";
 import { ClientClaim } from "../lease/client-claim.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
 import { POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
 import type { RunRenewer } from "./shared-renewals.ts";
 import type { SharedRuns } from "./shared-runs.ts";
@@ -54,6 +55,8 @@ export interface ScheduleLoopOptions {
   /** Called before a failed request for an attempt is repeated. */
   onRetry(error: HedgerowError): void;
 }
+
+type RunReport = Parameters<HedgerowClient["finishRun"]>[0];
 
 /** An attempt that a node has given to this process. */
 interface StartedAttempt {
@@ -158,7 +161,7 @@ export class ScheduleLoop {
   }
 
   async #attempt({ run, token, held, lossCause }: StartedAttempt): Promise<void> {
-    const { random, client, shared, rules, signal, runJob, onProblem } = this.options;
+    const { random, rules, signal, runJob, onProblem } = this.options;
     this.#acquisitionId = random.id();
     const end = signal.aborted ? NOT_CALLED : await runJob({ run, held });
     if (end === null) return onProblem(run, `lost: ${lossCause()}`);
@@ -173,15 +176,30 @@ export class ScheduleLoop {
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
     };
     const request = { name: rules.name, token, ...outcome };
+    await this.#report(request, held).catch((error: unknown) =>
+      onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
+    );
+    await held.release();
+  }
+
+  /** Retries through an outage until the schedule ends, since a job without an outcome runs again. */
+  async #report(request: RunReport, held: ClientClaim): Promise<void> {
+    const { clock, client, shared, signal, onRetry } = this.options;
     const finish = async () => {
       // In an outage each call takes its whole timeout, so thousands in turn would delay `close` by minutes.
       if (shared !== undefined && signal.aborted && !held.held) throw held.signal.reason;
       await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
     };
-    await (shared?.finish(finish) ?? finish()).catch((error: unknown) =>
-      onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
-    );
-    await held.release();
+    for (;;) {
+      try {
+        return await (shared?.finish(finish) ?? finish());
+      } catch (error) {
+        const failure = HedgerowError.from(error);
+        if (signal.aborted || !mayRepeat(failure, "idempotent")) throw error;
+        onRetry(failure);
+        await sleep(clock, RETRY_MS, signal).catch(() => {}); // a stop allows one more call
+      }
+    }
   }
 
   /** Returns null if the attempt is lost before a node has confirmed it. */

@@ -37,6 +37,22 @@ export const SCHEDULES: readonly Case[] = [
     ],
   },
   {
+    name: "an outcome is reported again after FinishRun has timed out",
+    steps: [
+      { whenever: "FinishRun", respond: { error: "no_leader" } },
+      { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
+      { call: "schedule", name },
+      [
+        { request: "AcquireRun", respond: { message: { declared: true } } },
+        { returns: null, of: name },
+      ],
+      { request: "AcquireRun", respond: GRANTED },
+      { passMs: 25_000 },
+      { whenever: "FinishRun", respond: { message: {} } },
+      { request: "AcquireRun", afterMs: { min: 0, max: 5_000 }, respond: "nothing" },
+    ],
+  },
+  {
     name: "at a silent node, close waits for one timeout of FinishRun, however many outcomes wait for their turn",
     steps: [
       { whenever: "AcquireRun", respond: GRANTED },

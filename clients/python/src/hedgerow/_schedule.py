@@ -33,6 +33,8 @@ _JOB_STOP_TIMEOUT = 5
 """Seconds after which an attempt ends although its job ignores the signal. A closing client gives all work as much."""
 _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 2
 """Seconds after a refused request. The job should run soon after an operator has removed the cause."""
+_REPORT_PAUSE = 1
+"""Seconds after a failed report of an outcome."""
 _MAX_ERROR_LENGTH = 1000
 """Maximum characters of a job's error. The schedule's history stores it with each run."""
 
@@ -212,15 +214,27 @@ class Schedule:
                 finally:  # work that the job has left behind must stop before the next attempt can start
                     stop.abort(HedgerowError("canceled", "the job has ended"))
             request = pb.FinishRunRequest(name=name, token=claim.id, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
-            async with self._shared.finish():
-                # In an outage each call takes its whole timeout, so thousands in turn would delay `close` by minutes.
-                if stopping.is_set():
-                    claim.lost.raise_if_set()
-                await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
+            await self._report(request, claim, stopping)
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", attempt.what, error)
         finally:
             await self._release(claim)
+
+    async def _report(self, request: pb.FinishRunRequest, claim: Claim, stopping: Signal) -> None:
+        """Retries through an outage until the schedule ends, since a job without an outcome runs again."""
+        while True:
+            try:
+                async with self._shared.finish():
+                    # In an outage each call takes its whole timeout, so thousands would delay `close` by minutes.
+                    if stopping.is_set():
+                        claim.lost.raise_if_set()
+                    await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
+                    return
+            except HedgerowError as error:
+                if stopping.is_set() or not is_transient(error):
+                    raise
+                self._warn(error)
+            await pause(_REPORT_PAUSE, stopping)  # a stop allows one more call
 
     async def _release(self, claim: Claim) -> None:
         self._shared.renewals.remove()

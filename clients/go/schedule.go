@@ -260,12 +260,15 @@ func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
 	}
 	request := &pb.FinishRunRequest{Name: s.name, Token: run.Held.Token, Outcome: outcome}
 	if err != nil {
-		logger.Error("a scheduled job did not succeed", "outcome", outcome, "error", err)
-		if err == errJobRunning {
-			return
-		}
 		// The caller's context may end with the loss of another claim.
-		if outcome == OutcomeInterrupted && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx) {
+		isLost := outcome == OutcomeInterrupted && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx)
+		isReported := !isLost && err != errJobRunning
+		log := logger.Error
+		if isReported && outcome == OutcomeInterrupted {
+			log = logger.Warn // a planned stop, as in each rollout
+		}
+		log("a scheduled job did not succeed", "outcome", outcome, "error", err)
+		if !isReported {
 			return
 		}
 		text := err.Error()

@@ -8921,7 +8921,7 @@ class ScheduleLoop {
     this.#mustAsk = run !== undefined && this.#started === null;
   }
   async #attempt({ run, token, held, lossCause }) {
-    const { random, client, shared, rules, signal, runJob, onProblem } = this.options;
+    const { random, rules, signal, runJob, onProblem } = this.options;
     this.#acquisitionId = random.id();
     const end = signal.aborted ? NOT_CALLED : await runJob({ run, held });
     if (end === null)
@@ -8931,19 +8931,33 @@ class ScheduleLoop {
       return onProblem(run, "left to expire: end the job when its signal aborts");
     }
     if (end.outcome !== "ok")
-      onProblem(run, `${end.outcome}: ${end.error}`, end.stack);
+      onProblem(run, `${end.outcome}: ${end.error}`, end);
     const outcome = {
       outcome: end.outcome,
       error: end.error?.slice(0, 1000).toWellFormed() ?? ""
     };
     const request = { name: rules.name, token, ...outcome };
+    await this.#report(request, held).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
+    await held.release();
+  }
+  async #report(request, held) {
+    const { clock, client, shared, signal, onRetry } = this.options;
     const finish = async () => {
       if (shared !== undefined && signal.aborted && !held.held)
         throw held.signal.reason;
       await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS });
     };
-    await (shared?.finish(finish) ?? finish()).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
-    await held.release();
+    for (;; ) {
+      try {
+        return await (shared?.finish(finish) ?? finish());
+      } catch (error) {
+        const failure = HedgerowError.from(error);
+        if (signal.aborted || !mayRepeat(failure, "idempotent"))
+          throw error;
+        onRetry(failure);
+        await sleep(clock, RETRY_MS3, signal).catch(() => {});
+      }
+    }
   }
   async #confirm(run, { lock, token, lease }, sentAt) {
     const { clock, holding, shared, rules, onProblem } = this.options;
@@ -9242,9 +9256,11 @@ class ClientSchedules {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
       },
-      onProblem({ time, attempt }, error, stack) {
+      onProblem({ time, attempt }, error, end) {
         const fields = { schedule: name, due: timeText(time), attempt, error };
-        logger.error("a scheduled job did not end well", { ...fields, ...stack && { stack } });
+        const stack = end?.stack;
+        const level = end?.outcome === "interrupted" ? "warn" : "error";
+        logger[level]("a scheduled job did not end well", { ...fields, ...stack && { stack } });
       },
       onOverruled(declared) {
         const message = "a process that started later has declared other times: following it";

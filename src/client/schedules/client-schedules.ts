@@ -105,9 +105,12 @@ export class ClientSchedules {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
       },
-      onProblem({ time, attempt }, error, stack) {
+      onProblem({ time, attempt }, error, end) {
         const fields = { schedule: name, due: timeText(time), attempt, error };
-        logger.error("a scheduled job did not end well", { ...fields, ...(stack && { stack }) });
+        const stack = end?.stack;
+        // A planned stop, as in each rollout, is no error.
+        const level = end?.outcome === "interrupted" ? "warn" : "error";
+        logger[level]("a scheduled job did not end well", { ...fields, ...(stack && { stack }) });
       },
       onOverruled(declared) {
         const message = "a process that started later has declared other times: following it";

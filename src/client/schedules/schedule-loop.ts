@@ -49,7 +49,7 @@ export interface ScheduleLoopOptions {
   /** Runs the job. Returns null if the attempt was lost first. Never rejects. */
   runJob(attempt: ClientAttempt): Promise<RunResult | null>;
   /** Called with a line about an attempt that did not end as `ok`, or whose outcome is not recorded. */
-  onProblem(run: RunStatus, problem: string, stack?: string): void;
+  onProblem(run: RunStatus, problem: string, end?: RunResult): void;
   /** Called with the expression and zone of a process that started later, which apply instead. */
   onOverruled(declared: string): void;
   /** Called before a failed request for an attempt is repeated. */
@@ -170,7 +170,7 @@ export class ScheduleLoop {
       held.leaveToExpire("its job has not ended");
       return onProblem(run, "left to expire: end the job when its signal aborts");
     }
-    if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`, end.stack);
+    if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`, end);
     const outcome = {
       outcome: end.outcome,
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",

@@ -262,6 +262,7 @@ class Schedule:
                 raise reason
             if job.is_running and reason.code == "stopped":  # FinishRun would let the next attempt start beside the job
                 raise HedgerowError("stopped", "the job still runs, so its lock is left to expire: end it at `lost`")
-            logger.warning("the job of %s was stopped: %s", self._what, reason)
+            log = logger.error if reason.code == "timeout" else logger.warning
+            log("the job of %s was stopped: %s", self._what, reason)
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
         return ("ok", "") if error is None else ("failed", message_of(error))

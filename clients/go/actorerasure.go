@@ -26,7 +26,7 @@ type ErasedActor struct {
 // owner is older than 0.9.0. After any other error the actor may be partly erased: call it again.
 func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error) {
 	// No hedges: a hedge could outlast the call, and erase the actor that the caller creates next.
-	p := policy{what: "EraseActor", writes: true, firstAttemptTime: max(c.timeout/2, minAttemptTime)}
+	p := policy{what: "EraseActor", writes: true, waitsInQueue: true}
 	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.EraseActorResponse, error) {
 		return e.actors.EraseActor(ctx, &pb.EraseActorRequest{Key: key})
 	})

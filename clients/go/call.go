@@ -34,6 +34,8 @@ type policy struct {
 	hasHedges bool
 	// Maximum timeout of a first attempt without hedges, whose connection may be silent. Zero: no limit.
 	firstAttemptTime time.Duration
+	// The request waits in its key's queue, where a retry would lose its position. So each attempt gets all the time.
+	waitsInQueue bool
 	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
 	wait time.Duration
 	// Deadline of a call with several requests, if its context has none. Zero: the client's timeout from now.

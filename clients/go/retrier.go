@@ -44,7 +44,7 @@ type retrier struct {
 // node does not use up the deadline.
 func (r *retrier) attemptTime() time.Duration {
 	remaining := time.Until(r.deadline)
-	if r.policy.atMostOnce {
+	if r.policy.atMostOnce || r.policy.waitsInQueue {
 		return remaining
 	}
 	limit := min(remaining, max(r.timeout(), r.policy.wait+minAttemptTime))

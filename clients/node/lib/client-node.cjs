@@ -5710,10 +5710,11 @@ var ORDER_DEPENDENT = new Set([
   "pauseSchedule",
   "resumeSchedule",
   "retryAlarms",
-  "addStatePrefix",
-  "eraseActor"
+  "addStatePrefix"
 ]);
 function slowAttemptRuleOf({ localName }, idempotency, request) {
+  if (localName === "eraseActor")
+    return "always wait";
   if (idempotency === "at most once" || NEVER_HEDGED.has(localName))
     return "wait";
   const releasesAnyPermit = localName === "releaseSemaphore" && !request.hold;
@@ -7398,6 +7399,8 @@ class Retrier {
   #attemptMs(operation, rules) {
     const { idempotency, ifSlow = "retry" } = rules;
     const remainingMs = operation.remainingMs();
+    if (ifSlow === "always wait")
+      return remainingMs;
     const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }

@@ -52,7 +52,7 @@ interface AttemptRules {
   readonly request?: Message;
   /** Whether an attempt that the caller interrupts may still take effect. Default false. */
   readonly hasEffect?: boolean;
-  /** Only with one address. Default "retry". */
+  /** Default "retry". */
   readonly ifSlow?: SlowAttemptRule;
   /** Maximum milliseconds of an attempt, until a retry at another address or a hedge. Default: no limit. */
   readonly maxAttemptMs?: number;
@@ -161,6 +161,7 @@ export class Retrier {
   #attemptMs(operation: Operation, rules: AttemptRules): number {
     const { idempotency, ifSlow = "retry" } = rules;
     const remainingMs = operation.remainingMs();
+    if (ifSlow === "always wait") return remainingMs;
     const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }

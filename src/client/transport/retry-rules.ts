@@ -132,11 +132,13 @@ const ORDER_DEPENDENT: ReadonlySet<string> = new Set<Method>([
   "resumeSchedule",
   "retryAlarms",
   "addStatePrefix",
-  "eraseActor",
 ]);
 
-/** The treatment of a slow attempt at the only address: send a hedge beside it, end it and retry, or wait for it. */
-export type SlowAttemptRule = "hedge" | "retry" | "wait";
+/**
+ * The treatment of a slow attempt at the only address: send a hedge beside it, end it and retry, or wait for it.
+ * "always wait" also waits if the client has further addresses.
+ */
+export type SlowAttemptRule = "hedge" | "retry" | "wait" | "always wait";
 
 /** `request` must be a request of the unary `method`. */
 export function slowAttemptRuleOf(
@@ -144,6 +146,8 @@ export function slowAttemptRuleOf(
   idempotency: Idempotency,
   request: unknown,
 ): SlowAttemptRule {
+  // An erasure waits in its key's queue. A retry would lose that position, and the next alarm would fire first.
+  if (localName === "eraseActor") return "always wait";
   if (idempotency === "at most once" || NEVER_HEDGED.has(localName)) return "wait";
   const releasesAnyPermit =
     localName === "releaseSemaphore" && !(request as { readonly hold?: string }).hold;

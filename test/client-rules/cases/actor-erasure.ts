@@ -17,13 +17,26 @@ export const ACTOR_ERASURE: readonly Case[] = [
       { returns: "true 2 3" },
     ],
   },
-  {
-    name: "a slow erasure ends before its next request, which could otherwise erase a later actor",
+  ...([1, 2] as const).map((addresses): Case => ({
+    name: `with ${addresses === 1 ? "one address" : "two addresses"}, an erasure waits behind a slow handler in one request`,
+    client: { addresses },
     steps: [
       ERASE,
-      { ...REQUEST, as: "slow", respond: "nothing" },
-      { aborts: "slow", afterMs: { min: 2_000, max: 5_250 } },
-      { ...REQUEST, respond: ERASED },
+      { ...REQUEST, as: "waiting", respond: "nothing" },
+      { passMs: 9_000 },
+      { respondTo: "waiting", respond: ERASED },
+      { returns: "true 2 3" },
+    ],
+  })),
+  {
+    name: "after an erasure has timed out at a silent node, the next one goes to the next address",
+    client: { addresses: 2 },
+    steps: [
+      ERASE,
+      { ...REQUEST, to: "a", respond: "nothing" },
+      { fails: "timeout" },
+      ERASE,
+      { ...REQUEST, to: "b", respond: ERASED },
       { returns: "true 2 3" },
     ],
   },

@@ -55,9 +55,11 @@ _MAX_EXPIRED_WRITES = 3
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
 _CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
-_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest, pb.EraseActorRequest)
+_ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
 """A hedge could outlast its call, and undo the caller's next change. So a slow attempt ends, and is retried."""
-_NEVER_HEDGED = frozenset((*_CLAIM_REQUESTS, *_ORDER_DEPENDENT, pb.AwaitRunsRequest, pb.RenewRunsRequest))
+_NEVER_HEDGED = frozenset(
+    (*_CLAIM_REQUESTS, *_ORDER_DEPENDENT, pb.AwaitRunsRequest, pb.RenewRunsRequest, pb.EraseActorRequest)
+)
 MAX_DURATION = 24 * 86_400
 """Maximum seconds of a timeout, wait or lease. A node's timers count milliseconds in 31 bits."""
 CLOSE_POLL = 0.01
@@ -293,7 +295,8 @@ class Calls:
     def _next_timeout(self, call: _Call[Any, Any]) -> float:
         """Seconds for the call's next attempt."""
         remaining = max(0.001, call.deadline - now())
-        if call.idempotency == "at_most_once":
+        # An erasure waits in its key's queue. A retry would lose that position, and the next alarm would fire first.
+        if call.idempotency == "at_most_once" or type(call.request) is pb.EraseActorRequest:
             return remaining
         if type(call.request) in _ORDER_DEPENDENT:
             return share_of(remaining)

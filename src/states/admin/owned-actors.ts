@@ -18,11 +18,14 @@ import {
   wallMsOf,
 } from "./alarm-edits.ts";
 
+/** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
+const CALLER_MARGIN_MS = 1_000;
+
 interface OwnedActorsOptions {
   readonly clock: Clock;
-  readonly owners: Pick<Owners, "messages">;
+  readonly owners: Pick<Owners, "messages" | "observe" | "shardHolder" | "keyShards">;
   readonly keys: StoredKeys;
-  readonly attempts: Pick<AlarmAttempts, "isRunning" | "onFired">;
+  readonly attempts: Pick<AlarmAttempts, "mayCommit" | "onFired">;
   readonly runner: StepRunner;
 }
 
@@ -47,11 +50,19 @@ export class OwnedActors {
    * the alarm may have fired meanwhile, and the errors of `editOneAlarm`.
    */
   async changeAlarm(call: ActorCall, request: ChangeAlarmRequest): Promise<AlarmChangeResult> {
-    const { attempts } = this.options;
+    const { attempts, owners } = this.options;
     let fired = false;
     using _ = attempts.onFired((key, name) => {
       fired ||= key === request.key && name === request.name;
     });
+    // The attempt of a killed process outlasts its claim. Once this node has taken the shard again, that attempt is fenced.
+    let newestToken = 0;
+    const readToken = () => {
+      const claim = owners.shardHolder.claim(owners.keyShards.shardOf(call.key));
+      newestToken = claim?.token ?? newestToken;
+    };
+    readToken();
+    const stopObserving = owners.observe(readToken);
     try {
       return await this.#inTurn(call, (writer) => {
         if (request.change.case === "set") this.#checkDeclared(call, request.name);
@@ -60,9 +71,11 @@ export class OwnedActors {
     } catch (error) {
       // These errors cause a retry, which would not know that the alarm has fired. A new time would then run its work twice.
       if (!HedgerowError.is(error, "moved", "unavailable", "overloaded")) throw error;
-      if (fired) throw firedError(request, "has fired", error);
-      const mayCommit = error.code === "moved" && attempts.isRunning(call.key);
-      throw mayCommit ? firedError(request, "may have fired", error) : error;
+      if (fired) throw firedError(request, error);
+      const mayCommit = error.code === "moved" && attempts.mayCommit(call.key, newestToken);
+      throw mayCommit ? movedAttemptError(request, error) : error;
+    } finally {
+      stopObserving();
     }
   }
 
@@ -118,7 +131,7 @@ export class OwnedActors {
       const cause = error.message.replace(/^sendToOwner: not started( in time)?, /, "");
       const message = `${JSON.stringify(key)} is busy, and nothing was changed, since ${cause}`;
       // The delay keeps the caller from another attempt, which would end in a timeout with an unknown outcome.
-      const retryDelayMs = Math.ceil(operation.timeoutMs);
+      const retryDelayMs = Math.ceil(operation.timeoutMs) + CALLER_MARGIN_MS;
       throw new HedgerowError("unavailable", message, { cause: error, retryDelayMs });
     }
   }
@@ -137,12 +150,26 @@ export class OwnedActors {
   }
 }
 
-function firedError(
-  { key, name }: ChangeAlarmRequest,
-  event: "has fired" | "may have fired",
+const CHECK_FIRST = "check with `hedgerow actor show` before you repeat the change";
+const PARTICIPLES = { set: "set", cancel: "canceled", retry: "retried" } as const;
+
+function firedError({ key, name }: ChangeAlarmRequest, cause: HedgerowError): HedgerowError {
+  const problem = `${describeAlarm(name)} of ${JSON.stringify(key)} has fired while the change waited, and nothing was changed`;
+  return new HedgerowError("conflict", `${problem}: ${CHECK_FIRST}`, {
+    cause,
+    reason: "alarm_fired",
+  });
+}
+
+function movedAttemptError(
+  { key, name, change }: ChangeAlarmRequest,
   cause: HedgerowError,
 ): HedgerowError {
-  const problem = `${describeAlarm(name)} of ${JSON.stringify(key)} ${event} while the change waited, and nothing was changed`;
-  const fix = "check with `hedgerow actor show` before you repeat the change";
-  return new HedgerowError("conflict", `${problem}: ${fix}`, { cause, reason: "alarm_fired" });
+  const problem = `${describeAlarm(name)} of ${JSON.stringify(key)} was not ${PARTICIPLES[change.case ?? "set"]}, since its owner lost the key during an attempt`;
+  const effect =
+    "It will fire again unless that attempt was stored, and the attempt may have had effects outside, such as a charge";
+  return new HedgerowError("conflict", `${problem}. ${effect}: ${CHECK_FIRST}`, {
+    cause,
+    reason: "alarm_fired",
+  });
 }

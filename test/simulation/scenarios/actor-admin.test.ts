@@ -9,6 +9,8 @@ import {
   ChangeAlarmRequestSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { LogWriter } from "../../../src/keys/log-writer.ts";
+import type { ShardClaim } from "../../../src/owners/shard-claim.ts";
+import { AlarmCalls } from "../../../src/states/alarm-calls.ts";
 import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { HOUR_MS, NamesStory, ROW } from "./names-story.ts";
@@ -212,8 +214,33 @@ test("if the key moves while an attempt runs, a new time fails, since that attem
   story.value(story.owner.core.owners.participate(false));
   expect(story.value(change)).toMatchObject({
     code: "conflict",
-    message: expect.stringContaining("may have fired"),
+    message: expect.stringMatching(/was not set, .* will fire again .* effects outside/),
   });
+});
+
+test("a cancellation fails when its key is lost during an attempt, and its immediate retry succeeds", () => {
+  const story = new AdminStory();
+  const { owner } = story;
+  const { shardHolder, keyShards } = owner.core.owners;
+  // As with a killed process, the attempt outlasts its claim, and the node takes the shard again.
+  const hanging = Promise.withResolvers<never>();
+  using call = spyOn(AlarmCalls.prototype, "call").mockReturnValue(hanging.promise);
+  story.send("charge:0");
+  story.until("an attempt", 1_000, () => call.mock.calls.length > 0);
+  const first = story.change("charge", CANCEL).catch((error: unknown) => error);
+  story.pass(100);
+  shardHolder.invalidate(shardHolder.claim(keyShards.shardOf(KEY)) as ShardClaim);
+  expect(story.value(first)).toMatchObject({
+    reason: "alarm_fired",
+    message: expect.stringMatching(/was not canceled, .* will fire again .* effects outside/),
+  });
+
+  const second = story.change("charge", CANCEL).catch((error: unknown) => error);
+  story.pass(3_000);
+  for (const { core } of story.cluster.nodes) void core.owners.participate(false);
+  shardHolder.replaceTokens(shardHolder.claims());
+  expect(story.value(second)).toMatchObject({ changed: true, previous: { attempts: 1 } });
+  expect(story.named).toBeNull();
 });
 
 test("a change that cannot get the key in time says so, and is never stored", () => {
@@ -228,6 +255,26 @@ test("a change that cannot get the key in time says so, and is never stored", ()
   });
   story.pass(10_000);
   expect(Object.keys(story.named ?? {})).toEqual(["charge"]);
+});
+
+test("an erasure behind a handler that fills most of its timeout goes before the next alarm", () => {
+  const story = new AdminStory();
+  story.service.onAlarm = async (name, step) => {
+    await story.sleep(8_000);
+    step.setAlarm(0, name);
+  };
+  story.send("charge:0");
+  story.untilCount("charge", 1, 1_000);
+  story.value(story.actors.erase(KEY, { timeoutMs: 10_000 }));
+  story.pass(10_000);
+  expect([story.service.count("charge"), story.liveKeys()]).toEqual([1, []]);
+});
+
+test("the error of a busy key leaves its caller no time for a last short attempt", () => {
+  const story = new AdminStory();
+  story.startSlowCharge(8_000);
+  const { error } = story.outcome(story.actors.erase(KEY, { timeoutMs: 2_000 }));
+  expect((error as HedgerowError).retryDelayMs).toBeGreaterThan(2_000);
 });
 
 test("a retry by prefix names a key that stays busy, and retries the others", () => {

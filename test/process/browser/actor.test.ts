@@ -96,6 +96,7 @@ testInBrowser("an actor's alarm is retried, set and canceled, and no other key's
   await click(page, "Cancel the alarm renew");
   await confirm(page, "Canceled the alarm renew of subs/1.");
   await shown(page, "#actor-alarms", "No alarm is set.");
+  await shown(page, "#actor-alarms", /Declared, but not set: charge, renew$/);
 
   await click(page, "Set an alarm of subs/1");
   await page.locator("#proceed").click();

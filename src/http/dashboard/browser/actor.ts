@@ -15,6 +15,8 @@ export interface SeenActor {
   /** Milliseconds for which the prefix keeps a replaced state. */
   readonly historyMs: number;
   readonly alarms: readonly AlarmJson[];
+  /** The names of the alarms that the owner's service declares. Empty if the key has no owner that responds. */
+  readonly declared: readonly string[];
 }
 
 /** Resolves to null for an ordinary key. `last` is the previous result for this key; undefined if there is none. */
@@ -32,7 +34,17 @@ export async function readActor(
   // A key sorts before all other keys that begin with it, and a page has all alarms of its last key.
   const { alarms = [] } = await call("Alarms", { prefix: key, limit: 1 });
   const historyMs = history?.msByPrefix?.[prefix] ?? DEFAULT_HISTORY_MS;
-  return { key, prefix, historyMs, alarms: alarms.filter((alarm) => alarm.key === key) };
+  const declared = await readDeclared(key);
+  return { key, prefix, historyMs, declared, alarms: alarms.filter((alarm) => alarm.key === key) };
+}
+
+async function readDeclared(key: string): Promise<readonly string[]> {
+  try {
+    return (await call("GetActor", { key })).declared?.names ?? [];
+  } catch (error) {
+    if (hasCode(error, NOT_SUPPORTED)) return [];
+    throw error;
+  }
 }
 
 /** The actor's alarms with their buttons. `reloading` makes an action show its result. */
@@ -63,7 +75,15 @@ export function alarmSection(
     items.length === 0
       ? element("p", { class: "note" }, "No alarm is set.")
       : element("ul", { class: "alarms" }, ...items),
+    hasState ? unsetNote(actor) : null,
   ];
+}
+
+function unsetNote({ alarms, declared }: SeenActor): Child {
+  const unset = declared.filter((name) => !alarms.some((set) => (set.name ?? "") === name));
+  if (unset.length === 0) return null;
+  const names = unset.map((name) => name || "(no name)").join(", ");
+  return element("p", { class: "note" }, `Declared, but not set: ${names}`);
 }
 
 /** How long the history of the actor lasts, with the command for a longer one if the prefix has none. */

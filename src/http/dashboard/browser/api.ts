@@ -21,8 +21,8 @@ const TRAILERS = 0x80;
 
 const TOKEN = "hedgerow-token";
 const TIMEOUT_MS = 10_000;
-/** Timeout in milliseconds of a call that waits for an actor's running handler. */
-export const HANDLER_WAIT_MS = 30_000;
+/** Timeout in milliseconds of a call that waits for an actor's running handler. Its nine tenths cover an alarm's default 30 s. */
+export const HANDLER_WAIT_MS = 35_000;
 /** Milliseconds that the page waits beyond a deadline, for the node's own error. */
 const GRACE_MS = 2_000;
 

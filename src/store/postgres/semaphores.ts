@@ -37,8 +37,8 @@ import type { Tables } from "./schema/tables.ts";
 const DRAINED_MICROS = 3_600_000_000;
 const FIRST_HASH = "00000000-0000-0000-0000-000000000000";
 
-/** Maximum semaphores in one read, since each may have thousands of rows. */
-const MAX_READ = 64;
+/** Maximum semaphores in one read. A new leader has about 3 s to read all that are held, and each read is a round trip. */
+const MAX_READ = 500;
 
 type StoredRow = Omit<Entry, "leader">;
 

@@ -15,7 +15,7 @@ import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
-import { openTables } from "./kit.ts";
+import { openTables, proxyBefore } from "./kit.ts";
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 
@@ -26,6 +26,29 @@ async function lockRows(server: PostgresServer, statement: string): Promise<() =
   atEnd(() => client.close());
   return async () => void (await client.unsafe("ROLLBACK").simple());
 }
+
+describeWithPostgres("a new leader's reads", () => {
+  test("2,000 semaphores take four statements, and each read gets its own permit", async () => {
+    const proxy = await proxyBefore(await sharedPostgres());
+    const { semaphores } = await openTables("many_semaphores", proxy);
+    const names = Array.from({ length: 2_000 }, (_, i) => `customer-${i}`);
+    const held = names.filter((_, i) => i % 100 === 0);
+    const permit = { holder: "a:1", incarnation: 1, grant: "g", detached: true };
+    const changes = held.map((name) => ({
+      semaphore: name,
+      limit: 1,
+      release: [],
+      acquire: [{ ...permit, owner: name }],
+    }));
+    await semaphores.change(changes, null);
+    const before = proxy.sent.length;
+    const found = await Promise.all(names.map((name) => semaphores.read(name)));
+    expect(found.flatMap(({ permits }) => permits.map(({ owner }) => owner))).toEqual(held);
+    const sent = proxy.sent.slice(before).join("");
+    // The first name of an array follows its brace.
+    expect(sent.match(/\{"?__hedge\/semaphore\//g)).toHaveLength(4);
+  });
+});
 
 describeWithPostgres("a row that a stranger has locked", () => {
   test.each([

@@ -1,4 +1,6 @@
 // One case of `bench growth`: the life of some items. Each size has a new PostgreSQL server with two nodes.
+import { SCHEDULE_ROWS } from "../../../src/keys/read/prefix-rules.ts";
+import { parseState } from "../../../src/schedules/schedule-state.ts";
 import { PostgresServer } from "../../../test/kit/postgres/server.ts";
 import { Cluster, type Node } from "../../../test/process/processes.ts";
 import {
@@ -43,7 +45,7 @@ export interface Costs {
   readonly memoryMb: Readonly<Record<"nodes" | "client", number>>;
   /** At the end of the idle phase. */
   readonly handles: Readonly<Record<"nodes" | "client", Handles>>;
-  /** Leases that were lost, and jobs or alarms that did not run at their first attempt. */
+  /** Leases that were lost, and jobs or alarms whose first attempt did not succeed. */
   readonly lost: number;
 }
 
@@ -103,14 +105,13 @@ export async function measure(
   await inEach((run) => run.step("due", due));
   await awaitPolls();
   await endPhase("due");
-  const lost = await inEach((run) => run.step("end", due));
+  await inEach((run) => run.step("end", due));
   await endPhase("end");
   const totals = await inEach((run) => run.finish());
   return totals.map((total, i) => ({
     ...total,
     lateMs,
     handles: handles[i] as Costs["handles"],
-    lost: lost[i] as number,
   }));
 }
 
@@ -118,6 +119,7 @@ export async function measure(
 class GrowthRun {
   readonly #cpuMs = {} as Record<Phase, CpuMs>;
   #before: CpuMs = { nodes: 0, database: 0, client: 0 };
+  #lostByDriver = 0;
 
   private constructor(
     private readonly thing: Thing,
@@ -159,13 +161,9 @@ class GrowthRun {
     this.#before = after;
   }
 
-  /** Returns the number of items that are lost so far. */
-  async step(step: "create" | "due" | "end", due: DueTime): Promise<number> {
-    const lost = await this.driver.run(step, due);
+  async step(step: "create" | "due" | "end", due: DueTime): Promise<void> {
+    this.#lostByDriver = await this.driver.run(step, due);
     if (this.thing.expiry?.after === step) await this.untilExpired();
-    if (step === "end" && lost > 0)
-      console.error(`\n${lost} of ${this.count} are lost: ${this.driver.log.split("\n", 1)}`);
-    return lost;
   }
 
   async untilExpired(): Promise<void> {
@@ -182,11 +180,16 @@ class GrowthRun {
   }
 
   /** Kills the nodes, and reads the totals. */
-  async finish(): Promise<Omit<Costs, "lateMs" | "handles" | "lost">> {
-    const { nodes, driver, postgres } = this;
+  async finish(): Promise<Omit<Costs, "lateMs" | "handles">> {
+    const { thing, count, nodes, driver, postgres } = this;
     const memoryMb = { nodes: await nodes.peakMb(), client: await peakMemoryMb(driver.child) };
     nodes.killAll();
-    return { cpuMs: this.#cpuMs, memoryMb, ...(await readCounts(postgres)) };
+    const counts = await readCounts(postgres); // before the histories, whose read must not count
+    const lost = thing.hasHistory
+      ? count - (await countFirstSuccesses(postgres))
+      : this.#lostByDriver;
+    if (lost > 0) console.error(`\n${lost} of ${count} are lost: ${driver.log.split("\n", 1)}`);
+    return { cpuMs: this.#cpuMs, memoryMb, lost, ...counts };
   }
 
   async #readCpuMs(): Promise<CpuMs> {
@@ -281,6 +284,14 @@ async function readCounts(
     rowsLeft: await ofTables("n_tup_ins - n_tup_del"),
     databaseMb: (await ofTables("pg_total_relation_size(relid)")) / 1e6,
   };
+}
+
+/** Counts the schedules whose first attempt has succeeded. A job cannot tell, since its attempt may be lost after it has run. */
+async function countFirstSuccesses(postgres: PostgresServer): Promise<number> {
+  const query = "SELECT value FROM logtable WHERE starts_with(key, $1)";
+  const rows = await postgres.sql(query, [`${SCHEDULE_ROWS}state/`]);
+  const runs = rows.flatMap(({ value }) => parseState(String(value))?.runs ?? []);
+  return runs.filter(({ attempt, outcome }) => attempt === 1 && outcome === "ok").length;
 }
 
 export function sum(values: readonly number[]): number {

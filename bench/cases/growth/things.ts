@@ -19,6 +19,8 @@ export interface Thing {
   readonly dueAfterMs: number;
   /** Whether an item that is created after the due time never comes due. */
   readonly mustBeInTime?: boolean;
+  /** Whether the stored histories show which items are lost. The driver's count is then ignored. */
+  readonly hasHistory?: boolean;
   /** Whether the client attaches, and serves the actors. */
   readonly attaches?: boolean;
   /** Whether the client renews each item. Such a case runs alone, since a starved process must lose its leases. */
@@ -28,7 +30,7 @@ export interface Thing {
 }
 
 export const THINGS = {
-  schedules: { dueAfterMs: 45_000, mustBeInTime: true },
+  schedules: { dueAfterMs: 45_000, mustBeInTime: true, hasHistory: true },
   actors: { dueAfterMs: 35_000, attaches: true },
   ids: { dueAfterMs: 35_000, attaches: true, expiry: { cause: "ttl", after: "due" } },
   "ttl keys": { dueAfterMs: 20_000, expiry: { cause: "ttl", after: "due" } },

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "hedgerow/hedgerowv1"
@@ -233,7 +234,7 @@ func (s *schedule) acquire(ctx context.Context, wait time.Duration) (*pb.Acquire
 
 // confirm starts the renewals of an attempt, and returns when its job may start.
 func (s *schedule) confirm(ctx context.Context, granted *pb.AcquireRunResponse, sentAt time.Time) *grantedAttempt {
-	c, renewal := s.client, &pb.RenewRunRequest{Name: s.name, Token: granted.Token}
+	c, renewal := s.client, &pb.RenewRunRequest{Name: s.name, Token: granted.Token, OwnTimer: proto.Bool(true)}
 	g := grant{
 		id: granted.Token, lock: granted.Lock, lease: granted.Lease.AsDuration(), sentAt: sentAt,
 		renew: func(ctx context.Context) (time.Duration, error) {
@@ -258,7 +259,7 @@ func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
 		s.acquisitionID = rand.Text()
 		outcome, err = s.callJob(ctx, run)
 	}
-	request := &pb.FinishRunRequest{Name: s.name, Token: run.Held.Token, Outcome: outcome}
+	request := &pb.FinishRunRequest{Name: s.name, Token: run.Held.Token, Outcome: outcome, OwnTimer: proto.Bool(true)}
 	if err != nil {
 		// The caller's context may end with the loss of another claim.
 		isLost := outcome == OutcomeInterrupted && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx)

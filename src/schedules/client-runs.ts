@@ -3,7 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
 import { checkAcquisitionId } from "../lock/unconfirmed-grants.ts";
-import { type RunResult, timedOutResult } from "../portable/call-job.ts";
+import { LINGER_MS, type RunResult, timedOutResult } from "../portable/call-job.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
@@ -29,8 +29,8 @@ const MAX_RUNNING = 10_000;
 /** Milliseconds without a renewal after which a client may have crashed. Clients renew each second. */
 const RENEWAL_OVERDUE_MS = 2_000;
 /**
- * Milliseconds after its timeout at which the node ends an attempt that is still renewed. Its job may have returned in
- * time, so this must outlast the report of an outcome during a failover.
+ * Milliseconds after its timeout at which the node ends an attempt that is still renewed with `ownTimer`. Its job may
+ * have returned in time, so this must outlast the report of an outcome during a failover.
  */
 const REPORT_WITHIN_MS = 60_000;
 
@@ -42,6 +42,17 @@ export interface RunRequest extends WantedRun {
   readonly beginWithinMs?: number | undefined;
   /** Random id that the client sends until it starts a job. Default: none, so a lost response counts as a crash. */
   readonly acquisitionId?: string | undefined;
+}
+
+export interface AttemptCallOptions extends CallOptions {
+  /** Whether the client judges the attempt's timeout by its own timer. Default: the node judges it. */
+  readonly ownTimer?: boolean | undefined;
+}
+
+/** One of many attempts to renew. */
+interface RenewedRun extends Pick<AttemptCallOptions, "ownTimer"> {
+  readonly name: string;
+  readonly token: string;
 }
 
 export interface RunResponse {
@@ -131,13 +142,17 @@ export class ClientRuns {
   }
 
   /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
-  async renew(name: string, token: string, call: CallOptions): Promise<RunRenewal> {
+  async renew(name: string, token: string, options: AttemptCallOptions): Promise<RunRenewal> {
+    const { ownTimer, ...call } = options;
+    const lingerMs = ownTimer ? REPORT_WITHIN_MS : LINGER_MS;
     const { runtime, locks } = this.parts;
     const known = this.#running.get(name);
     const overdueMs = known?.token === token ? wallMs(runtime.clock) - known.timeoutAt : Infinity;
-    // Until the node ends it, an attempt ends with its lock, so the renewal itself fails then.
-    const isTimedOut =
-      overdueMs < REPORT_WITHIN_MS ? overdueMs >= 0 : await this.#checkTimeout(name, token, call);
+    // Until a node may end it, an attempt ends with its lock, so the renewal itself fails then.
+    const needsNoRead = overdueMs < (ownTimer ? lingerMs : 0);
+    const isTimedOut = needsNoRead
+      ? overdueMs >= 0
+      : await this.#checkTimeout(name, token, lingerMs, call);
     const { heldForMs } = await this.#starts
       .measure(
         name,
@@ -152,7 +167,7 @@ export class ClientRuns {
 
   /** Returns the renewal or error of each attempt within `waitMs`, so a stuck renewal fails no other. */
   async renewAll(
-    runs: readonly { readonly name: string; readonly token: string }[],
+    runs: readonly RenewedRun[],
     waitMs: number,
     call: CallOptions,
   ): Promise<(RunRenewal | HedgerowError)[]> {
@@ -161,8 +176,11 @@ export class ClientRuns {
       late.resolve(new HedgerowError("timeout", "the run was not renewed in time: call again")),
     );
     const results = await Promise.all(
-      runs.map(({ name, token }) =>
-        Promise.race([this.renew(name, token, call).catch(HedgerowError.from), late.promise]),
+      runs.map(({ name, token, ownTimer }) =>
+        Promise.race([
+          this.renew(name, token, { ...call, ownTimer }).catch(HedgerowError.from),
+          late.promise,
+        ]),
       ),
     );
     timer.cancel();
@@ -171,11 +189,21 @@ export class ClientRuns {
 
   /**
    * Records the result of an attempt, and releases the schedule's lock. Idempotent. Throws `claim_lost` if another
-   * process has taken the lock first. A late result counts as given: only the client knows when its job has returned.
+   * process has taken the lock first. Without `ownTimer`, a result after the timeout is recorded as `timed_out`.
    */
-  async finish(name: string, token: string, end: RunResult, call: CallOptions): Promise<StoredRun> {
+  async finish(
+    name: string,
+    token: string,
+    end: RunResult,
+    options: AttemptCallOptions,
+  ): Promise<StoredRun> {
+    const { ownTimer, ...call } = options;
     let state = await this.#starts.measure(name, this.#stateWith(name, token, call));
-    if (openRun(state)?.token === token) state = await this.#record(name, state, end, token, call);
+    if (openRun(state)?.token === token) {
+      const isLate = !ownTimer && this.#overdueMs(state) >= 0;
+      const actual = isLate ? timedOutResult(state.timeoutMs ?? 0) : end;
+      state = await this.#record(name, state, actual, token, call);
+    }
     await this.parts.locks.leases.release(`${SCHEDULE_PREFIX}${name}`, token, call);
     this.parts.peers.hosted.end(name, token);
     const run = state.runs.find((each) => each.token === token) as StoredRun;
@@ -234,7 +262,8 @@ export class ClientRuns {
   async #regain(name: string, run: StoredRun, call: CallOptions): Promise<LeasedRun | null> {
     const { token = "" } = run;
     try {
-      const { heldForMs } = await this.renew(name, token, call);
+      // The client's own timer starts with the job. Without such a timer, its first renewal ends an overdue attempt.
+      const { heldForMs } = await this.renew(name, token, { ...call, ownTimer: true });
       return { run, lock: `${SCHEDULE_PREFIX}${name}`, token, heldForMs };
     } catch (error) {
       if (HedgerowError.is(error, "claim_lost")) return null;
@@ -250,11 +279,16 @@ export class ClientRuns {
   }
 
   /** Returns whether the attempt's timeout has passed. Throws `claim_lost` if the attempt has ended, or must end now. */
-  async #checkTimeout(name: string, token: string, call: CallOptions): Promise<boolean> {
+  async #checkTimeout(
+    name: string,
+    token: string,
+    lingerMs: number,
+    call: CallOptions,
+  ): Promise<boolean> {
     const state = await this.#stateWith(name, token, call);
     if (openRun(state)?.token !== token) throw runLostError(name);
-    const overdueMs = wallMs(this.parts.runtime.clock) - timeoutAt(state);
-    if (overdueMs >= REPORT_WITHIN_MS) {
+    const overdueMs = this.#overdueMs(state);
+    if (overdueMs >= lingerMs) {
       // The lock is left to expire, since the client may not get this response.
       await this.#record(name, state, timedOutResult(state.timeoutMs ?? 0), token, call);
       throw runLostError(name);
@@ -270,6 +304,11 @@ export class ClientRuns {
     const state = await this.parts.rows.state(name, call);
     if (state?.runs.some((run) => run.token === token)) return state;
     throw runLostError(name);
+  }
+
+  /** Milliseconds since the timeout of the running attempt; negative before it. */
+  #overdueMs(state: ScheduleState): number {
+    return wallMs(this.parts.runtime.clock) - timeoutAt(state);
   }
 
   async #record(

@@ -10086,7 +10086,9 @@ type RenewRunRequest struct {
 	// Name of the schedule.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The `token` of the response with which you got the attempt.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// As in FinishRunRequest. Renewals then fail only a minute after the timeout, so they outlast a delayed report.
+	OwnTimer      *bool `protobuf:"varint,3,opt,name=own_timer,json=ownTimer,proto3,oneof" json:"own_timer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10135,12 +10137,19 @@ func (x *RenewRunRequest) GetToken() string {
 	return ""
 }
 
+func (x *RenewRunRequest) GetOwnTimer() bool {
+	if x != nil && x.OwnTimer != nil {
+		return *x.OwnTimer
+	}
+	return false
+}
+
 type RenewRunResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// You hold the attempt for this long from when you sent the request. Measure with a monotonic clock.
 	Lease *durationpb.Duration `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
-	// Whether the attempt's `timeout` has elapsed. If the job still runs, stop it, and report `timed_out` in FinishRun.
-	// Renewals fail a minute after the timeout.
+	// Whether the attempt's `timeout` has elapsed. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
+	// timeout, unless you set `own_timer`.
 	TimedOut      bool `protobuf:"varint,2,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10360,11 +10369,15 @@ type FinishRunRequest struct {
 	// The `token` of the response with which you got the attempt.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
-	// again at once, and the attempt does not count towards `attempts`. Report `timed_out` for a job that you have stopped
-	// at its `timeout`: the node records your outcome, however late it arrives.
+	// again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
+	// `timed_out`, unless you set `own_timer`.
 	Outcome string `protobuf:"bytes,3,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Reason for an outcome other than `ok`. The history keeps the first 500 characters.
-	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	// Whether you judge the `timeout` by your own timer, and report `timed_out` for a job that has exceeded it. The node
+	// then records your outcome even if a failover delays it beyond the timeout. Set the field in each renewal too.
+	// Since 0.9.0. An older node ignores the field in a binary request, and refuses it in JSON.
+	OwnTimer      *bool `protobuf:"varint,5,opt,name=own_timer,json=ownTimer,proto3,oneof" json:"own_timer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10425,6 +10438,13 @@ func (x *FinishRunRequest) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *FinishRunRequest) GetOwnTimer() bool {
+	if x != nil && x.OwnTimer != nil {
+		return *x.OwnTimer
+	}
+	return false
 }
 
 type FinishRunResponse struct {
@@ -15383,10 +15403,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x10AwaitRunsRequest\x12<\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1e.hedgerow.v1.AcquireRunRequestR\tschedules\"%\n" +
 	"\x11AwaitRunsResponse\x12\x10\n" +
-	"\x03due\x18\x01 \x03(\rR\x03due\";\n" +
+	"\x03due\x18\x01 \x03(\rR\x03due\"k\n" +
 	"\x0fRenewRunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"`\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12 \n" +
+	"\town_timer\x18\x03 \x01(\bH\x00R\bownTimer\x88\x01\x01B\f\n" +
+	"\n" +
+	"_own_timer\"`\n" +
 	"\x10RenewRunResponse\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n" +
 	"\ttimed_out\x18\x02 \x01(\bR\btimedOut\"D\n" +
@@ -15399,12 +15422,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n" +
 	"\ttimed_out\x18\x02 \x01(\bR\btimedOut\x12\x12\n" +
 	"\x04lost\x18\x03 \x01(\bR\x04lost\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"l\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"\x9c\x01\n" +
 	"\x10FinishRunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x03 \x01(\tR\aoutcome\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"=\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12 \n" +
+	"\town_timer\x18\x05 \x01(\bH\x00R\bownTimer\x88\x01\x01B\f\n" +
+	"\n" +
+	"_own_timer\"=\n" +
 	"\x11FinishRunResponse\x12(\n" +
 	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"s\n" +
 	"\x11SpillWriteRequest\x12\x12\n" +
@@ -16535,6 +16561,8 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[148].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[152].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[157].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[162].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}

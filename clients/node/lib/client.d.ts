@@ -6652,6 +6652,12 @@ type RenewRunRequest = Message<"hedgerow.v1.RenewRunRequest"> & {
      * @generated from field: string token = 2;
      */
     token: string;
+    /**
+     * As in FinishRunRequest. Renewals then fail only a minute after the timeout, so they outlast a delayed report.
+     *
+     * @generated from field: optional bool own_timer = 3;
+     */
+    ownTimer?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RenewRunRequest.
@@ -6669,8 +6675,8 @@ type RenewRunResponse = Message<"hedgerow.v1.RenewRunResponse"> & {
      */
     lease?: Duration | undefined;
     /**
-     * Whether the attempt's `timeout` has elapsed. If the job still runs, stop it, and report `timed_out` in FinishRun.
-     * Renewals fail a minute after the timeout.
+     * Whether the attempt's `timeout` has elapsed. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
+     * timeout, unless you set `own_timer`.
      *
      * @generated from field: bool timed_out = 2;
      */
@@ -6767,8 +6773,8 @@ type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
     token: string;
     /**
      * `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
-     * again at once, and the attempt does not count towards `attempts`. Report `timed_out` for a job that you have stopped
-     * at its `timeout`: the node records your outcome, however late it arrives.
+     * again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
+     * `timed_out`, unless you set `own_timer`.
      *
      * @generated from field: string outcome = 3;
      */
@@ -6779,6 +6785,14 @@ type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
      * @generated from field: string error = 4;
      */
     error: string;
+    /**
+     * Whether you judge the `timeout` by your own timer, and report `timed_out` for a job that has exceeded it. The node
+     * then records your outcome even if a failover delays it beyond the timeout. Set the field in each renewal too.
+     * Since 0.9.0. An older node ignores the field in a binary request, and refuses it in JSON.
+     *
+     * @generated from field: optional bool own_timer = 5;
+     */
+    ownTimer?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.FinishRunRequest.

@@ -175,7 +175,7 @@ export class ScheduleLoop {
       outcome: end.outcome,
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
     };
-    const request = { name: rules.name, token, ...outcome };
+    const request = { name: rules.name, token, ownTimer: true, ...outcome };
     await this.#report(request, held).catch((error: unknown) =>
       onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
     );
@@ -213,10 +213,11 @@ export class ScheduleLoop {
     const what = `the attempt of schedule ${JSON.stringify(name)}`;
     let lossCause = "no node has confirmed it in time";
     const onBlocked = (blockedMs: number) => (lossCause = blockedText(blockedMs));
+    const renewal = { name, token, ownTimer: true };
     const alone: RunRenewer = {
-      renew: async (call) => (await holding.renewRun({ name, token }, call)).lease,
+      renew: async (call) => (await holding.renewRun(renewal, call)).lease,
     };
-    const renewer = shared?.renewals.add({ name, token }, alone) ?? alone;
+    const renewer = shared?.renewals.add(renewal, alone) ?? alone;
     try {
       const claim = await ClientClaim.confirm(
         { clock, what, onUnreleased: () => {}, onBlocked },

@@ -14,13 +14,14 @@ const RETRY_SHARE = 1 / 8;
 
 export type RunRenewer = Pick<Grant, "renew" | "retryShare">;
 
-interface RunName {
+interface RenewalRequest {
   readonly name: string;
   readonly token: string;
+  readonly ownTimer: boolean;
 }
 
 interface QueuedRenewal {
-  readonly run: RunName;
+  readonly run: RenewalRequest;
   /** Gets null if the run must be renewed by a request of its own. */
   readonly resolve: (result: RunRenewal | null) => void;
   readonly reject: (error: unknown) => void;
@@ -40,7 +41,7 @@ export class SharedRenewals {
   ) {}
 
   /** Counts an attempt until `remove`. Returns its renewer, which is `alone` unless many attempts run. */
-  add(run: RunName, alone: RunRenewer): RunRenewer {
+  add(run: RenewalRequest, alone: RunRenewer): RunRenewer {
     if (++this.#attempts <= MAX_ALONE) return alone;
     const renew: RunRenewer["renew"] = async (call) => {
       const result = this.clock.now() < this.#refusedUntil ? null : await this.#queue(run);
@@ -55,7 +56,7 @@ export class SharedRenewals {
     if (--this.#attempts <= MAX_ALONE) this.isSlow = false;
   }
 
-  #queue(run: RunName): Promise<RunRenewal | null> {
+  #queue(run: RenewalRequest): Promise<RunRenewal | null> {
     if (this.#queued.length === 0) {
       const queuedAt = this.clock.now();
       this.clock.schedule(COLLECT_MS, () => {

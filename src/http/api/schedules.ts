@@ -81,8 +81,8 @@ export function scheduleRoutes(
       const waitMs = MAX_WAIT_SHARE * call.timeoutMs;
       return { due: await schedules.clients.awaitDue(wanted, waitMs, limitsOf(call)) };
     }),
-    serve(method.renewRun, async ({ name, token }, call) =>
-      renewalToWire(await schedules.clients.renew(name, token, limitsOf(call))),
+    serve(method.renewRun, async ({ name, token, ownTimer }, call) =>
+      renewalToWire(await schedules.clients.renew(name, token, { ...limitsOf(call), ownTimer })),
     ),
     serve(RunService.method.renewRuns, async ({ runs }, call) => {
       checkCount("runs", runs);
@@ -95,9 +95,12 @@ export function scheduleRoutes(
       };
     }),
     serve(method.finishRun, async (request, call) => {
-      const { name, token } = request;
+      const { name, token, ownTimer } = request;
       const run = runInfo(
-        await schedules.clients.finish(name, token, endOf(request), limitsOf(call)),
+        await schedules.clients.finish(name, token, endOf(request), {
+          ...limitsOf(call),
+          ownTimer,
+        }),
       );
       log("a client has ended a run of a schedule", name, run, call);
       return { run: runToWire(run) };

@@ -37,6 +37,24 @@ export const SCHEDULES: readonly Case[] = [
     ],
   },
   {
+    name: "the renewal and the report of an attempt set ownTimer",
+    steps: [
+      { call: "schedule", name },
+      [
+        { request: "AcquireRun", respond: { message: { declared: true } } },
+        { returns: null, of: name },
+      ],
+      { request: "AcquireRun", respond: GRANTED },
+      { request: "FinishRun", with: { ownTimer: true }, respond: "nothing" },
+      {
+        request: "RenewRun",
+        with: { ownTimer: true },
+        afterMs: { min: 500, max: 2_500 },
+        respond: "nothing",
+      },
+    ],
+  },
+  {
     name: "an outcome is reported again after FinishRun has timed out",
     steps: [
       { whenever: "FinishRun", respond: { error: "no_leader" } },
@@ -72,7 +90,11 @@ export const SCHEDULES: readonly Case[] = [
       { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
       { whenever: "FinishRun", respond: "nothing" },
       declare(17),
-      { request: "RenewRuns", respond: { error: "forbidden", key: "job-16" } },
+      {
+        request: "RenewRuns",
+        with: { runs: { 0: { ownTimer: true } } },
+        respond: { error: "forbidden", key: "job-16" },
+      },
       { request: "RenewRuns", afterMs: { min: 900, max: 2_500 }, respond: "nothing" },
     ],
   },

@@ -185,7 +185,7 @@ class Schedule:
 
     async def _confirm(self, granted: pb.AcquireRunResponse, status: pb.RunStatus, sent_at: float) -> _Attempt | None:
         """Starts the renewals of an attempt. Returns None if it is lost before a node has confirmed it."""
-        renewal = pb.RenewRunRequest(name=self._request.name, token=granted.token)
+        renewal = pb.RenewRunRequest(name=self._request.name, token=granted.token, own_timer=True)
 
         async def renew(timeout: float) -> Duration | None:
             return (await self._calls.call(Service.renew_run, renewal, "read", timeout)).lease
@@ -213,7 +213,8 @@ class Schedule:
                     outcome, problem = await self._run_job(run, stop, stopping)
                 finally:  # work that the job has left behind must stop before the next attempt can start
                     stop.abort(HedgerowError("canceled", "the job has ended"))
-            request = pb.FinishRunRequest(name=name, token=claim.id, outcome=outcome, error=problem[:_MAX_ERROR_LENGTH])
+            problem = problem[:_MAX_ERROR_LENGTH]
+            request = pb.FinishRunRequest(name=name, token=claim.id, outcome=outcome, error=problem, own_timer=True)
             await self._report(request, claim, stopping)
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", attempt.what, error)

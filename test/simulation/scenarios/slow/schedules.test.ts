@@ -532,7 +532,7 @@ describe("clients", () => {
     expect(story.history()).toEqual(["22:14 #1 interrupted", "22:14 #2 running"]);
   });
 
-  test("after its timeout a client is told to stop, and a minute later the node ends the attempt", () => {
+  test("after its timeout a client is told to stop, and 5 s later the node ends the attempt", () => {
     const { story, b, ask } = clientStory({ timeoutMs: 2_000 });
     const token = ask(50_000).leased?.token ?? "";
     const renewAfter = (ms: number) => {
@@ -541,7 +541,6 @@ describe("clients", () => {
     };
     expect(renewAfter(1_000).value?.isTimedOut).toBe(false);
     expect(renewAfter(2_000).value?.isTimedOut).toBe(true);
-    for (let i = 0; i < 11; i++) expect(renewAfter(5_000).value?.isTimedOut).toBe(true);
     expect(renewAfter(5_000).error?.code).toBe("claim_lost");
     expect(story.history()).toEqual(["22:14 #1 timed_out"]);
   });

@@ -116,7 +116,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     "cron timeZone attempts retries timeout catchUp worker wait declared waitId acquisitionId",
     { cron: "@yearly", wait: "0s" },
   ),
-  renewRun: named("write", "token", { token: "1" }),
+  renewRun: named("write", "token ownTimer", { token: "1" }),
   // The entries of these two are requests of methods that are classified themselves.
   awaitRuns: {
     names: { "schedules.name": "write" },
@@ -128,7 +128,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "",
     request: (name) => ({ runs: [{ name, token: "1" }] }),
   },
-  finishRun: named("write", "token outcome error", { token: "1", outcome: "ok" }),
+  finishRun: named("write", "token outcome error ownTimer", { token: "1", outcome: "ok" }),
   status: withoutNames("askMembers askLogTime askReadiness askProcesses"),
   schedules: withoutNames(""),
   batchReads: BATCH,

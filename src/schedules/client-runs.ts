@@ -117,7 +117,11 @@ export class ClientRuns {
     const { worker } = used;
     if (!request.isDeclared) worker.declare();
     const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
-    const polled = await worker.next(this.#callerOf(request, wait.signal), wait.signal, waitMs);
+    let hasPolled = false;
+    const caller = this.#callerOf(request, wait.signal, () => (hasPolled = true));
+    const polled =
+      (await worker.next(caller, wait.signal, waitMs)) ??
+      (hasPolled ? null : await this.#regainWithoutPoll(request, wait.signal));
     const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };
     if (polled === null) {
       this.stopping.throwIfAborted();
@@ -226,13 +230,18 @@ export class ClientRuns {
     return { signal: ended.signal, [Symbol.dispose]: leave };
   }
 
-  #callerOf(request: RunRequest, signal: AbortSignal): PollingProcess<LeasedRun> {
+  #callerOf(
+    request: RunRequest,
+    signal: AbortSignal,
+    onPoll: () => void,
+  ): PollingProcess<LeasedRun> {
     const { clock } = this.parts.runtime;
     const { name } = request.definition;
     const beginBy = clock.now() + (request.beginWithinMs ?? Infinity);
     const acquisition = request.acquisitionId || undefined;
     const admit: PollingProcess<LeasedRun>["admit"] = async (poll) => {
       using start = await this.#starts.enter({ signal, timeoutMs: beginBy - clock.now() });
+      if (start !== null) onPoll();
       const polled = start && (await this.#track(poll()));
       // A client with an id limits its own starts, and may have no reason to renew for a second.
       if (polled !== null && "held" in polled && !acquisition) start?.keepFor(name);
@@ -256,6 +265,19 @@ export class ClientRuns {
     this.#running.set(name, { token, timeoutAt: timeoutAt(state) });
     this.#host(name, token);
     return { run, lock, token, heldForMs: reportedLeaseMs(heldForMs) };
+  }
+
+  /**
+   * Reads the state for a call that has not polled, and returns the attempt of its `acquisitionId`. After an empty
+   * response to a call without a wait, a client asks again only when the schedule is due, which is after a takeover.
+   */
+  async #regainWithoutPoll(request: RunRequest, signal: AbortSignal): Promise<LeasedRun | null> {
+    const { definition, waitMs, acquisitionId } = request;
+    if (!acquisitionId || waitMs > 0 || signal.aborted) return null;
+    const state = await this.parts.rows.state(definition.name, { signal });
+    const run = state === null ? undefined : openRun(state);
+    if (run?.acquisition !== acquisitionId) return null;
+    return await this.#regain(definition.name, run, { signal });
   }
 
   /** Renews an attempt whose job the client has not started. Returns null if the attempt has ended. */

@@ -181,6 +181,41 @@ test.each([0, 1])(
   },
 );
 
+test("after the leader's crash, a retry gets its attempt although the node has no start left for it", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a, b] = clientsOf(story);
+  const request = requestFor("job", { acquisitionId: ID });
+  const lost = story.value(a.acquire(request, {})).leased;
+  story.cluster.crash(story.settledLeader());
+  // These starts wait for the next leader.
+  acquireEach(b, 80);
+  const retry = (acquisitionId: string) =>
+    story.value(b.acquire({ ...request, acquisitionId, waitMs: 0, beginWithinMs: 500 }, {})).leased;
+  expect(retry(`other-${ID}`)).toBeNull();
+  expect(retry(ID)).toMatchObject({ token: lost?.token, run: { attempt: 1 } });
+  story.value(b.finish("job", lost?.token ?? "", { outcome: "ok" }, { timeoutMs: 20_000 }));
+  expect(story.history()).toEqual(["22:14 #1 ok"]);
+});
+
+test("a retry gets its attempt although the node's last poll has only found the lock held", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a, b] = clientsOf(story);
+  const request = requestFor("job", { acquisitionId: ID, waitMs: 0 });
+  story.value(a.awaitDue([request], MINUTE_MS, {}));
+  const { log } = story.settledLeader().core;
+  const put = log.put.bind(log);
+  const mayWrite = Promise.withResolvers<void>();
+  const writes = spyOn(log, "put").mockImplementationOnce((...given) =>
+    mayWrite.promise.then(() => put(...given)),
+  );
+  const granted = a.acquire(request, {});
+  story.until("the lock", 1_000, () => writes.mock.calls.length > 0);
+  expect(story.value(b.acquire(requestFor("job", { waitMs: 0 }), {})).leased).toBeNull();
+  mayWrite.resolve();
+  const lost = story.value(granted).leased;
+  expect(story.value(b.acquire(request, {})).leased).toMatchObject({ token: lost?.token });
+});
+
 test("an attempt whose lock has ended is not given again", () => {
   const story = new ScheduleStory({ nodes: 2 });
   const [a] = clientsOf(story);

@@ -19,7 +19,7 @@
 // batches. Python's threads switch about three times a call. Python has no peer from etcd, and measures `watch` and `hand-over`
 // only with asyncio.
 //
-// `--with fab46e51` or an older release adds that release's nodes and client, built from git. `--with generated` adds the generated
+// `--with 30618175` or an older release adds that release's nodes and client, built from git. `--with generated` adds the generated
 // client, which sends no id and no timeout. With `--keep-servers` each version has one cluster for all cases of throughput, and
 // each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";

@@ -85,7 +85,8 @@ test("without its programs the benchmark network measures nothing, and names the
 test("an unknown optional contender is rejected, and the known ones are listed", async () => {
   expect(await bench("client", "--with", "redis")).toMatchObject({
     code: 1,
-    stderr: "--with redis: there are 91c23cb3, dd91c41b, 32e72245, 0bebc475, fab46e51, generated",
+    stderr:
+      "--with redis: there are 91c23cb3, dd91c41b, 32e72245, 0bebc475, fab46e51, 30618175, generated",
   });
 });
 

@@ -157,7 +157,7 @@ else:
         return [*__all__, "__version__"]
 
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 __all__ = [
     "ActorHandle",

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ACTOR_ERASURE } from "./cases/actor-erasure.ts";
@@ -44,8 +44,8 @@ import { WAITING_STREAMS } from "./cases/waiting-streams.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
-import { play } from "./referee.ts";
-import { RunnerProcess } from "./runner-process.ts";
+import { chosenRelease, type ClientName } from "./runner-commands.ts";
+import { CASE_MS, RunnerPool } from "./runner-pool.ts";
 
 const TABLE: Readonly<Record<string, readonly Case[]>> = {
   retries: RETRIES,
@@ -138,40 +138,18 @@ const CONTROLS: readonly (Case & { readonly problem: string })[] = [
   },
 ];
 
-/** The first run compiles Go's standard library, or installs Python's packages. */
-const PREPARE_MS = 600_000;
-/** Only a runner that hangs takes this long. */
-const CASE_MS = 120_000;
-
-/** Declares a test for each case. `prepare` returns the command that starts the client's runner. */
-export function testTable(client: string, prepare: () => Promise<readonly string[]>): void {
-  let command: readonly string[];
-  /** The runner of the previous case, if that has passed. */
-  let idle: RunnerProcess | undefined;
-  const started: RunnerProcess[] = [];
-  const start = () => started[started.push(new RunnerProcess(command)) - 1] as RunnerProcess;
-
-  const run = async (played: Case) => {
-    const runner = idle ?? start();
-    idle = undefined;
-    await play(runner, played).catch(async (error) => {
-      await runner[Symbol.asyncDispose]();
-      throw error;
-    });
-    idle = runner;
-  };
-
+/** Declares a test for each case. */
+export function testTable(client: ClientName): void {
   describe(client, () => {
-    beforeAll(async () => {
-      command = await prepare();
-    }, PREPARE_MS);
-    afterAll(() => Promise.all(started.map((runner) => runner[Symbol.asyncDispose]())), CASE_MS);
+    const runners = new RunnerPool(client, chosenRelease());
 
     for (const [topic, cases] of Object.entries(TABLE))
-      for (const each of cases) test(`${topic}: ${each.name}`, () => run(each), CASE_MS);
+      for (const each of cases)
+        test(`${topic}: ${each.name}`, async () => void (await runners.play(each)), CASE_MS);
 
     for (const { problem, ...each } of CONTROLS) {
-      const check = async () => expect(String(await failureOf(run(each)))).toContain(problem);
+      const check = async () =>
+        expect(String(await failureOf(runners.play(each)))).toContain(problem);
       test(`control: ${each.name}`, check, CASE_MS);
     }
   });

@@ -41,6 +41,7 @@ type ruleCommand struct {
 	Number        int
 	Call          ruleCall
 	Part          responsePart
+	Commands      []ruleCommand
 }
 
 // ruleCall has the fields of all calls in test/client-rules/case.ts.
@@ -173,7 +174,14 @@ func (s *ruleSession) run(command ruleCommand) {
 	case "cancel":
 		s.cancels[command.Number]()
 	case "respond":
-		s.responses[command.Number] <- command.Part
+		s.mu.Lock()
+		parts := s.responses[command.Number]
+		s.mu.Unlock()
+		parts <- command.Part
+	case "together":
+		for _, each := range command.Commands {
+			s.run(each)
+		}
 	case "wait":
 		select {
 		case <-s.hasEvents:
@@ -320,7 +328,9 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		return len(replies), err
 	case "schedule":
 		ctx, end := context.WithCancel(s.ctx)
-		job := func(ctx context.Context, _ hedgerow.Run) error { return scriptedWork{client, end}.run(ctx, c.Script) }
+		job := func(ctx context.Context, _ hedgerow.Run) error {
+			return scriptedWork{client, end, s.notice}.run(ctx, c.Script)
+		}
 		go client.Schedule(ctx, c.Name, "@yearly", job,
 			hedgerow.TimeZone("UTC"), hedgerow.Grace(c.GraceMs.duration()), hedgerow.JobTimeout(c.JobTimeoutMs.duration()))
 	case "runSchedule":
@@ -526,7 +536,7 @@ func (s *ruleSession) hold(name string, claim interface {
 }
 
 func (s *ruleSession) task(role string, c ruleCall, end func()) func(context.Context, hedgerow.Held) error {
-	work := scriptedWork{s.client, end}
+	work := scriptedWork{s.client, end, s.notice}
 	return func(ctx context.Context, held hedgerow.Held) error {
 		if c.Script != "" {
 			return work.run(ctx, c.Script)

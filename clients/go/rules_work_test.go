@@ -20,6 +20,8 @@ type scriptedWork struct {
 	client *hedgerow.Client
 	// Ends the schedule or task. nil for a handler.
 	end func()
+	// nil for a handler.
+	notice func(string)
 }
 
 func (w scriptedWork) run(ctx context.Context, script string) error {
@@ -33,7 +35,7 @@ func (w scriptedWork) run(ctx context.Context, script string) error {
 
 func (w scriptedWork) runWord(ctx context.Context, word string) error {
 	verb, argument, _ := strings.Cut(word, ":")
-	if argument != "signal" {
+	if argument != "signal" && verb != "hold" {
 		ctx = context.Background()
 	}
 	put := func(context.Context) error { return errOf(w.client.Put(context.Background(), "k", "v")) }
@@ -71,6 +73,11 @@ func (w scriptedWork) runWord(ctx context.Context, word string) error {
 		}
 		stream.CloseSend()
 		return errOf(stream.Recv())
+	case "hold":
+		w.notice("working")
+		<-ctx.Done()
+		w.notice("signaled")
+		return nil
 	case "fail":
 		return errors.New("failing on purpose")
 	case "close":

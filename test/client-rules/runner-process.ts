@@ -11,6 +11,12 @@ export interface ResponsePart {
   readonly next: "more" | "end" | "break" | "refuse";
 }
 
+/** A command that acts on the client, and takes no time. */
+export type Stimulus =
+  | { readonly do: "call"; readonly number: number; readonly call: Call }
+  | { readonly do: "cancel"; readonly number: number }
+  | { readonly do: "respond"; readonly number: number; readonly part: ResponsePart };
+
 export type Command =
   | {
       readonly do: "begin";
@@ -19,9 +25,9 @@ export type Command =
       readonly timeoutMs?: number | undefined;
       readonly shareRequests: boolean;
     }
-  | { readonly do: "call"; readonly number: number; readonly call: Call }
-  | { readonly do: "cancel"; readonly number: number }
-  | { readonly do: "respond"; readonly number: number; readonly part: ResponsePart }
+  | Stimulus
+  /** Several commands with one report. Finding that a client is idle is the costly part of a command. */
+  | { readonly do: "together"; readonly commands: readonly Stimulus[] }
   /** Moves the clock until the first event, by at most `ms`. */
   | { readonly do: "wait"; readonly ms: number }
   /** Discards the case's client. */

@@ -392,6 +392,15 @@ def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     return interrupt
 
 
+def stimulate(session: Session, do: str, **fields: Any) -> None:
+    actions: dict[str, Callable[..., None]] = {
+        "call": session.start,
+        "cancel": session.cancel,
+        "respond": simulation.network.respond,
+    }
+    actions[do](**fields)
+
+
 def snake_case(fields: Json) -> Json:
     return {"".join(f"_{c.lower()}" if c.isupper() else c for c in name): value for name, value in fields.items()}
 
@@ -409,12 +418,11 @@ for line in sys.stdin:
             random.seed(os.environ.get("TEST_SEED", "0"))
             simulation.network = simulation.Network()
             session = Session(**command)
-        case "call":
-            session.start(**command)
-        case "cancel":
-            session.cancel(**command)
-        case "respond":
-            simulation.network.respond(**command)
+        case "call" | "cancel" | "respond" as do:
+            stimulate(session, do, **command)
+        case "together":
+            for each in command["commands"]:
+                stimulate(session, **each)
         case "wait":
             seconds = command["ms"] / 1000
         case "finish":

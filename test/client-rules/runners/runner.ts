@@ -103,7 +103,12 @@ class Session {
     const cluster = this.#cluster as AttachedClient & ActorEraser;
     let end = () => {};
     const work = ({ signal }: { signal: AbortSignal }) =>
-      runWork(script ?? "", { cluster, signal, end: () => end() });
+      runWork(script ?? "", {
+        cluster,
+        signal,
+        end: () => end(),
+        notice: (text) => this.#notice(text),
+      });
     const task = (role: string) => (script ? work : this.#taskOf(role, lingerMs, failures));
     const limits = { timeoutMs, signal };
     const fenced = { ...limits, fence };
@@ -405,10 +410,8 @@ async function advance({ events }: Session, endMs: number): Promise<void> {
 }
 
 let session!: Session;
-// Unlike `console`, readline takes linear time for a line of many megabytes.
-for await (const line of createInterface(process.stdin)) {
-  if (line === "") continue;
-  const command: Command = JSON.parse(line);
+
+function execute(command: Command): void {
   switch (command.do) {
     case "begin": {
       const { do: _, ...settings } = command;
@@ -426,6 +429,9 @@ for await (const line of createInterface(process.stdin)) {
     case "respond":
       session.responders[command.number]?.(command.part);
       break;
+    case "together":
+      for (const each of command.commands) execute(each);
+      break;
     case "wait":
       break;
     case "finish":
@@ -434,6 +440,13 @@ for await (const line of createInterface(process.stdin)) {
     default:
       throw new Error(`there is no command ${JSON.stringify(command satisfies never)}`);
   }
+}
+
+// Unlike `console`, readline takes linear time for a line of many megabytes.
+for await (const line of createInterface(process.stdin)) {
+  if (line === "") continue;
+  const command: Command = JSON.parse(line);
+  execute(command);
   await advance(session, nowMs + (command.do === "wait" ? command.ms : 0));
   console.log(JSON.stringify({ nowMs, events: session.events.splice(0) } satisfies Report));
 }

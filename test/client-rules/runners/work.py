@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
 from typing import Any
 
-from modes import USES_THREADS, each_of, enter, result_of, sleep
+from modes import USES_THREADS, each_of, enter, notice, result_of, sleep
 
 
 @dataclass
@@ -30,6 +30,11 @@ async def run_work_word(word: str, work: Work) -> None:
         await result_of(work.cluster.close())
     elif word == "end" and work.end is not None:
         work.end()
+    elif word == "hold":
+        notice("working")
+        with suppress(asyncio.CancelledError):
+            await result_of(work.lost.wait())
+        notice("signaled")
     elif USES_THREADS:
         await _call_client(word, work)
     else:

@@ -1,5 +1,6 @@
 // The TypeScript runner's jobs and tasks that follow a script: see "Scripts of work" in ../README.md.
 import type { AttachedClient } from "../../../src/api/attached-node.ts";
+import { onAbort } from "../../../src/runtime/abort.ts";
 import { realTime } from "../../../src/runtime/real-time.ts";
 
 export interface Work {
@@ -7,6 +8,8 @@ export interface Work {
   readonly signal: AbortSignal;
   /** Ends the schedule or task. A handler has none. */
   readonly end?: () => void;
+  /** A handler has none. */
+  readonly notice?: (text: string) => void;
 }
 
 export async function runWork(script: string, work: Work): Promise<void> {
@@ -14,7 +17,7 @@ export async function runWork(script: string, work: Work): Promise<void> {
 }
 
 export async function runWorkWord([verb, argument]: string[], work: Work): Promise<void> {
-  const { cluster, end } = work;
+  const { cluster, end, notice } = work;
   const signal = argument === "signal" ? work.signal : undefined;
   const put = () => cluster.put("k", "v");
   const read = async (elements: AsyncIterable<unknown>) => void (await Array.fromAsync(elements));
@@ -31,5 +34,9 @@ export async function runWorkWord([verb, argument]: string[], work: Work): Promi
   else if (verb === "stream") await read(cluster.streamToLeader([], { signal }));
   else if (verb === "close") await cluster.close();
   else if (verb === "end" && end !== undefined) end();
-  else throw new Error(`no word ${verb}`);
+  else if (verb === "hold" && notice !== undefined) {
+    notice("working");
+    await new Promise<void>((resolve) => onAbort(work.signal, resolve));
+    notice("signaled");
+  } else throw new Error(`no word ${verb}`);
 }

@@ -1,8 +1,13 @@
-/** Each function makes all nodes take back what a caller may have regained, until its result is disposed. */
+/** Each function breaks a rule in all nodes, until its result is disposed. */
 import { spyOn } from "bun:test";
+import { SCHEDULE_PREFIX } from "../../../src/api/checks/schedules.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import type { Log } from "../../../src/keys/log.ts";
 import { LockLeases } from "../../../src/lock/lock-leases.ts";
+import { ClientRuns } from "../../../src/schedules/client-runs.ts";
 import { withdrawRun } from "../../../src/schedules/end-run.ts";
+import { ScheduleRows } from "../../../src/schedules/schedule-rows.ts";
 import {
   type ScheduleParts,
   ScheduleWorker,
@@ -10,6 +15,8 @@ import {
 } from "../../../src/schedules/schedule-worker.ts";
 import { SemaphoreState } from "../../../src/semaphore/leader/state.ts";
 import { PermitLeases } from "../../../src/semaphore/permit-leases.ts";
+
+const RENEWED_RUN = { heldForMs: 7_000, isTimedOut: false };
 
 /** A node withdraws a stored attempt, and releases its lock, if the call has ended during the start. Release 0.9.0 does that. */
 export function withdrawStoredAttempts(): Disposable {
@@ -48,6 +55,46 @@ export function releaseLocksOfBrokenCalls(): Disposable {
 /** The leader lets a node withdraw a permit that a retry has got through another node. */
 export function withdrawSharedPermits(): Disposable {
   return spyOn(SemaphoreState.prototype, "mayServeRetry").mockReturnValue(false);
+}
+
+/** A node marks an attempt as undelivered even if its row has changed since the read. */
+export function markWithoutCondition(): Disposable {
+  const { markUndelivered } = ScheduleRows.prototype;
+  function marking(this: ScheduleRows, ...given: Parameters<typeof markUndelivered>) {
+    const log = Reflect.get(this, "log") as Log;
+    const put: Log["put"] = (key, value, options) =>
+      log.put(key, value, { ...options, ifVersion: undefined });
+    return markUndelivered.apply(
+      new ScheduleRows({ put, reader: log.reader, writer: log.writer }),
+      given,
+    );
+  }
+  return spyOn(ScheduleRows.prototype, "markUndelivered").mockImplementation(marking);
+}
+
+/** A node reports the attempts of a group as renewed, but renews none. */
+export function skipRunRenewals(): Disposable {
+  return spyOn(ClientRuns.prototype, "renewAll").mockImplementation(async (runs) =>
+    runs.map(() => RENEWED_RUN),
+  );
+}
+
+/** A node reports a lock or attempt of a group as renewed, although its renewal has failed. */
+export function hideFailedRenewals(): Disposable {
+  const broken = new DisposableStack();
+  const [renewLocks, renewRuns] = [LockLeases.prototype.renewAll, ClientRuns.prototype.renewAll];
+  const replace = <T>(results: T[], success: T): T[] =>
+    results.map((result) => (HedgerowError.is(result, "unavailable") ? success : result));
+  async function hidingLocks(this: LockLeases, ...given: Parameters<typeof renewLocks>) {
+    const results = await renewLocks.apply(this, given);
+    return given[0][0]?.name.startsWith(SCHEDULE_PREFIX) ? results : replace(results, 3_000);
+  }
+  async function hidingRuns(this: ClientRuns, ...given: Parameters<typeof renewRuns>) {
+    return replace(await renewRuns.apply(this, given), RENEWED_RUN);
+  }
+  broken.use(spyOn(LockLeases.prototype, "renewAll").mockImplementation(hidingLocks));
+  broken.use(spyOn(ClientRuns.prototype, "renewAll").mockImplementation(hidingRuns));
+  return broken;
 }
 
 /** A node reports the locks and permits of a group as renewed, but renews none. */

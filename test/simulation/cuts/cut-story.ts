@@ -10,12 +10,16 @@ import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
 import { ClientLink } from "./client-link.ts";
 
+/** Name of the lock, semaphore or schedule that the caller and its rival want. */
+export const NAME = "contested";
 /** The simulated time by which a new leader has made its first reads and writes. They would count as steps of a call. */
 const STARTED_AT_MS = 500;
 /** The simulated time at which the wall clocks show a whole minute. */
 export const MINUTE_AT_MS = 2_000;
 /** Milliseconds after which a node that has ended starts again. */
 const RESTART_MS = 1_000;
+/** Milliseconds by which a client's timer may round a deadline up. */
+const ROUNDING_MS = 1;
 /** Most workloads name their calls by method, which a batch would hide. */
 const CLIENT_OPTIONS = { logger: silentLogger, shareRequests: false };
 
@@ -78,6 +82,11 @@ export class CutStory extends Story implements Disposable {
     return this.setting.hasOneAddress ? [this.first] : [this.first, this.second];
   }
 
+  /** Violations of the leases, as the clients' requests and responses show them. */
+  get leaseViolations(): string[] {
+    return this.#links.flatMap(({ leases }) => [...leases.violations]);
+  }
+
   connect(name: string, nodes: readonly SimulatedNode[], shareRequests = false): Client {
     const options = { ...CLIENT_OPTIONS, addresses: nodes.map(urlOf), shareRequests };
     return this.#start(name, (on) => new RemoteCluster(options, on));
@@ -91,7 +100,7 @@ export class CutStory extends Story implements Disposable {
   }
 
   /** Works for `ms`, or until the signal aborts. Meanwhile the client counts as a holder of `what`. */
-  async work({ name, machine }: Client, what: string, signal: AbortSignal, ms: number) {
+  async work({ name, machine, link }: Client, what: string, signal: AbortSignal, ms: number) {
     let isWorking = true;
     const claim = {
       get held() {
@@ -101,11 +110,17 @@ export class CutStory extends Story implements Disposable {
     this.works.begun++;
     this.cluster.trace.add(this.now, `${name} begins to work`);
     this.holders.add(what, { address: name, machine, claim, limit: 1 });
+    const checkLease = (): void => {
+      if (claim.held && this.now > (link.leases.deadlineOf(what) ?? Infinity) + ROUNDING_MS)
+        link.leases.violations.add(`${name} holds ${what} beyond its lease`);
+    };
+    this.#conditions.add(checkLease);
     await new Promise((resolve) => {
       machine.schedule(signal.aborted ? 0 : ms, () => resolve(null));
       signal.addEventListener("abort", resolve);
     });
     isWorking = false;
+    this.#conditions.delete(checkLease);
     this.works.ended++;
     this.cluster.trace.add(this.now, `${name} ends its work`);
   }

@@ -44,7 +44,7 @@ export function* runCuts(
     yield uncut;
     const fitting = faults.filter(({ retriesAt }) => isRetriedAt(retriesAt, workload, setting));
     for (const [step, what] of uncut.steps.entries()) {
-      for (const fault of fitting) {
+      for (const fault of fitting.filter((each) => fitsStep(each, workload, what))) {
         const node = hasOneAddress ? "the same node" : "another node";
         const name = `step ${step} (${what}): ${fault.name}; the retry goes to ${node}`;
         const result = resultOf(name, { fault, step });
@@ -59,6 +59,12 @@ export function* runCuts(
 function isRetriedAt(node: Fault["retriesAt"], workload: Workload, setting: Setting): boolean {
   if (node === "either" || workload.hasOneAddress) return true;
   return (node === "same") === setting.hasOneAddress;
+}
+
+function fitsStep({ onlyAt }: Fault, workload: Workload, step: string): boolean {
+  if (onlyAt === "commits") return /commit/i.test(step);
+  if (onlyAt === "renewals" && !workload.outlastsLease) return false;
+  return onlyAt === undefined || step.endsWith(": request");
 }
 
 function run(workload: Workload, setting: Setting, cut: Cut | null, keepLines = false) {
@@ -83,6 +89,7 @@ function run(workload: Workload, setting: Setting, cut: Cut | null, keepLines = 
     ...(isDone ? [] : [`the clients are not done after ${DONE_WITHIN_MS} ms`]),
     ...(cut === null ? [...unsent].map((call) => `the caller has not sent ${call}`) : []),
     ...started.check(cut?.fault ?? null),
+    ...story.leaseViolations,
     ...story.wrong,
   ];
   return { steps, violations, lines: trace.lines };

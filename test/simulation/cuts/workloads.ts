@@ -6,14 +6,15 @@ import { untilAborted } from "../scenarios/schedule-story.ts";
 import { wrongBeginnings, wrongEntries } from "../schedules/checkers.ts";
 import type { SeenCall } from "../schedules/run-seed.ts";
 import type { ClusterOptions } from "../world/cluster.ts";
-import { type Client, type CutStory, MINUTE_AT_MS } from "./cut-story.ts";
+import { type Client, type CutStory, MINUTE_AT_MS, NAME } from "./cut-story.ts";
 import type { Fault } from "./faults.ts";
 
-/** Name of the lock, semaphore or schedule. */
-const NAME = "contested";
 /** Milliseconds of a client's work. It includes a renewal, and leaves a rival time to begin beside it. */
 const WORK_MS = 1_500;
-const GROUPED_WORK_MS = 8_000;
+/** Milliseconds of work that outlasts a lease with its takeover. A rival would begin beside it after renewals without effect. */
+const LONG_WORK_MS = { claim: 8_000, attempt: 12_000 };
+/** Milliseconds after a claim's end in which its group sends another request. */
+const NEXT_RENEWAL_MS = 1_000;
 const LOCK_LEASE_MS = 4_000;
 /** Milliseconds before its time at which the caller declares the schedule. */
 const DECLARED_BEFORE_MS = 250;
@@ -27,6 +28,8 @@ export interface Workload {
   readonly subject?: string;
   /** Whether the caller has only one node, as an attached process has. */
   readonly hasOneAddress?: true;
+  /** Whether the caller's work outlasts a lease. Its calls are then renewals. */
+  readonly outlastsLease?: boolean;
   readonly cluster?: Partial<ClusterOptions>;
   start(story: CutStory): StartedWorkload;
 }
@@ -47,14 +50,19 @@ type Claim = AsyncDisposable & { readonly signal: AbortSignal };
 type Hold = (client: Client, work: (held: { signal: AbortSignal }) => unknown) => Promise<unknown>;
 
 /** `isHeldFirst`: whether the caller must queue behind the rival. */
-function claimWorkload(name: string, calls: Workload["calls"], hold: Hold, isHeldFirst = false) {
+function claimWorkload(
+  name: string,
+  calls: Workload["calls"],
+  hold: Hold,
+  { isHeldFirst = false, outlastsLease = false } = {},
+) {
   const start = (story: CutStory): StartedWorkload => {
     const caller = story.connect("caller", story.callersNodes);
     const rival = story.connect("rival", [story.second]);
     let open = 2;
     const errors: string[] = [];
-    const run = (client: Client, wait: Hold) =>
-      wait(client, ({ signal }) => story.work(client, NAME, signal, WORK_MS))
+    const run = (client: Client, wait: Hold, workMs: number) =>
+      wait(client, ({ signal }) => story.work(client, NAME, signal, workMs))
         // A fault may fail the caller, or take a holder's claim. The rival's wait must succeed.
         .catch((error) => {
           const isAllowed =
@@ -62,7 +70,7 @@ function claimWorkload(name: string, calls: Workload["calls"], hold: Hold, isHel
           if (!isAllowed) errors.push(`${client.name} fails: ${messageOf(error)}`);
         })
         .finally(() => open--);
-    const wait = calls.includes("AcquireLock 1") ? withLock : withPermit;
+    const wait = calls[0]?.startsWith("AcquireLock") ? withLock : withPermit;
     if (isHeldFirst) {
       const held = Promise.withResolvers<void>();
       void wait(rival, () => {
@@ -71,17 +79,14 @@ function claimWorkload(name: string, calls: Workload["calls"], hold: Hold, isHel
       }).catch(() => {}); // a fault of the leader may take the permit
       story.value(held.promise);
     }
-    void run(caller, hold);
-    const startRival = () => void run(rival, wait);
+    void run(caller, hold, outlastsLease ? LONG_WORK_MS.claim : WORK_MS);
+    const startRival = () => void run(rival, wait, WORK_MS);
     return { caller, startRival, isDone: () => open === 0, check: () => errors };
   };
-  return { name, calls, start } satisfies Workload;
+  return { name, calls, outlastsLease, start } satisfies Workload;
 }
 
-/**
- * The caller has so many claims that a group renews them. Its work outlasts a lease, so the rival would begin beside it after
- * a renewal that the nodes do not honor. A fault that leaves the caller a node must cost it none of its claims.
- */
+/** The caller has so many claims that a group renews them. A fault that leaves it a node must cost it none of the others. */
 function groupWorkload(
   name: string,
   take: (client: Client, name: string) => Promise<Claim>,
@@ -98,17 +103,17 @@ function groupWorkload(
       } catch (error) {
         errors.push(`${client.name} fails: ${messageOf(error)}`);
       }
-      open--;
+      story.after(client === caller ? NEXT_RENEWAL_MS : 0, () => open--);
     };
-    void run(caller, GROUPED_WORK_MS);
+    void run(caller, LONG_WORK_MS.claim);
     const check = (fault: Fault | null): string[] => {
-      const lost = others.filter(({ signal }) => signal.aborted && !fault?.closesCaller);
+      const lost = others.filter(({ signal }) => signal.aborted && !fault?.endsClaims);
       return [...errors, ...lost.map(({ signal }) => messageOf(signal.reason))];
     };
     const startRival = () => void run(story.connect("rival", [story.second]), 100);
     return { caller, startRival, isDone: () => open === 0, check };
   };
-  return { name, calls: ["BatchClaims 1"], subject: NAME, start };
+  return { name, calls: ["BatchClaims 1"], subject: NAME, outlastsLease: true, start };
 }
 
 const withLock: Hold = ({ api }, work) => api.withLock(NAME, work, { leaseMs: LOCK_LEASE_MS });
@@ -119,7 +124,11 @@ const tryPermit: Hold = ({ api }, work) =>
   api.semaphore(NAME, 1).withPermit(work, { timeoutMs: 0 });
 
 /** `otherJobs`: further schedules of the caller, whose jobs run all the time. With 16, the client shares its waits and renewals. */
-function attemptWorkload(name: string, calls: Workload["calls"], otherJobs: number): Workload {
+function attemptWorkload(
+  name: string,
+  calls: Workload["calls"],
+  { otherJobs = 0, outlastsLease = false } = {},
+): Workload {
   const start = (story: CutStory): StartedWorkload => {
     const caller = story.connect("caller", story.callersNodes);
     for (let i = 0; i < otherJobs; i++)
@@ -129,10 +138,10 @@ function attemptWorkload(name: string, calls: Workload["calls"], otherJobs: numb
     const { admin } = story.second.core.schedules;
     const seen: SeenCall[] = [];
     let isDone = false;
-    const awaitOutcome = async () => {
+    const awaitOutcome = async (): Promise<void> => {
       await sleep(story.second.machine, 100);
-      isDone ||= (await admin.runs(NAME))[0]?.outcome === "ok";
-      if (!isDone) await awaitOutcome();
+      if ((await admin.runs(NAME))[0]?.outcome !== "ok") return await awaitOutcome();
+      story.after(outlastsLease ? NEXT_RENEWAL_MS : 0, () => (isDone = true));
     };
     const declare = (client: Client) =>
       client.api.schedule(NAME, "* * * * *", async (run: ScheduledRun) => {
@@ -140,14 +149,19 @@ function attemptWorkload(name: string, calls: Workload["calls"], otherJobs: numb
         const begun = { abortedAt: null, result: null, isDisturbed: false };
         const call: SeenCall = { schedule: NAME, node, machine, run, ...begun };
         seen.push(call);
-        await story.work(client, NAME, run.signal, WORK_MS);
+        const isLong = outlastsLease && seen.length === 1;
+        await story.work(client, NAME, run.signal, isLong ? LONG_WORK_MS.attempt : WORK_MS);
         call.result = run.signal.aborted ? "aborted" : "returned";
         void awaitOutcome();
       });
     declare(caller);
     const check = (fault: Fault | null) => {
       const history = story.value(admin.runs(NAME)).toReversed();
-      const schedule = { name: NAME, calls: seen, history, dueTimes: [dueTime] };
+      const calls = seen.map((call) => ({
+        ...call,
+        isDisturbed: call.machine === caller.machine && fault?.mayLoseOutcome === true,
+      }));
+      const schedule = { name: NAME, calls, history, dueTimes: [dueTime] };
       const [state] = story.value(story.second.core.log.get(`__schedule/state/${NAME}`));
       const hasCrashed = JSON.parse(state?.value ?? "{}").crashes > 0 && !fault?.mayCrash;
       const crashes = hasCrashed ? ["an attempt counts as crashed"] : [];
@@ -160,7 +174,7 @@ function attemptWorkload(name: string, calls: Workload["calls"], otherJobs: numb
       check,
     };
   };
-  return { name, calls, subject: NAME, start };
+  return { name, calls, subject: NAME, outlastsLease, start };
 }
 
 /** The caller attaches, leads and owns keys for a while, and closes. Then the rival must get all grants. */
@@ -219,27 +233,38 @@ export const WORKLOADS = {
     ["AcquireLock 1", "AcquireLock 2", "ReleaseLock 1"],
     withLock,
   ),
-  heldLock: claimWorkload("a held lock", ["AcquireLock 1"], withLock, true),
+  heldLock: claimWorkload("a held lock", ["AcquireLock 1"], withLock, { isHeldFirst: true }),
   triedLock: claimWorkload("a try for a lock", ["AcquireLock 1"], tryLock),
   freePermit: claimWorkload(
     "a free permit",
     ["AcquireSemaphore 1", "AcquireSemaphore 2", "ReleaseSemaphore 1"],
     withPermit,
   ),
-  heldPermit: claimWorkload("a held permit", ["AcquireSemaphore 1"], withPermit, true),
+  heldPermit: claimWorkload("a held permit", ["AcquireSemaphore 1"], withPermit, {
+    isHeldFirst: true,
+  }),
   triedPermit: claimWorkload("a try for a permit", ["AcquireSemaphore 1"], tryPermit),
+  longLock: claimWorkload("long work under a lock", ["AcquireLock 2"], withLock, {
+    outlastsLease: true,
+  }),
+  longPermit: claimWorkload("long work under a permit", ["AcquireSemaphore 2"], withPermit, {
+    outlastsLease: true,
+  }),
   groupedLock: groupWorkload("a lock in a group", ({ api }, name) =>
     api.lock(name, { leaseMs: LOCK_LEASE_MS }).acquire(),
   ),
   groupedPermit: groupWorkload("a permit in a group", ({ api }, name) =>
     api.semaphore(name, 1).acquire(),
   ),
-  attempt: attemptWorkload("an attempt", ["AcquireRun 2", "RenewRun 1", "FinishRun 1"], 0),
-  sharedAttempt: attemptWorkload(
-    "an attempt beside 16 running jobs",
-    ["AcquireRun 2", "RenewRuns 1"],
-    16,
-  ),
+  attempt: attemptWorkload("an attempt", ["AcquireRun 2", "RenewRun 1", "FinishRun 1"]),
+  longAttempt: attemptWorkload("a long attempt", ["RenewRun 1"], { outlastsLease: true }),
+  sharedAttempt: attemptWorkload("an attempt beside 16 running jobs", ["AcquireRun 2"], {
+    otherJobs: 16,
+  }),
+  longSharedAttempt: attemptWorkload("a long attempt beside 17 running jobs", ["RenewRuns 1"], {
+    otherJobs: 17,
+    outlastsLease: true,
+  }),
   attachment: attachmentWorkload("an attachment with a rival at its node", "first"),
   distantAttachment: attachmentWorkload("an attachment with a rival at another node", "second"),
 } as const;

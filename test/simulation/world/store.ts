@@ -51,6 +51,8 @@ export interface StoreFaults {
   refusal: number;
   /** Code of the error with which every commit fails without effect. */
   appendError: ErrorCode | null;
+  /** Whether the renewal of this lock fails without effect. The other locks of its statement are renewed. */
+  failsRenewal(name: string, token: number): boolean;
 }
 
 /** Called at each commit, in the order of the commits. */
@@ -78,6 +80,7 @@ export const NO_STORE_FAULTS: StoreFaults = {
   deliversLate: false,
   refusal: 0,
   appendError: null,
+  failsRenewal: () => false,
 };
 
 type WriterName = "own" | "users" | "log" | "semaphores";
@@ -141,7 +144,13 @@ export class StoreLink {
   store(): Store {
     const { lock, settings, log, semaphores } = this.database;
     const { acquireFree } = lock;
+    const renewalError = (name: string, token: number): HedgerowError | null =>
+      this.faults.failsRenewal(name, token)
+        ? new HedgerowError("unavailable", "store: the row is locked")
+        : null;
     const renewRow = async ({ name, token }: { name: string; token: number }) => {
+      const error = renewalError(name, token);
+      if (error !== null) return error;
       const [outcome, row] = await Promise.all([lock.renew(name, token), lock.read(name)]);
       return outcome === "lost" ? outcome : { leaseMs: row?.leaseMs ?? null };
     };
@@ -183,7 +192,10 @@ export class StoreLink {
               },
             )),
         renew: (name, token, options) =>
-          this.#write(writerOfLock(name), "renew", options, () => lock.renew(name, token)),
+          this.#write(writerOfLock(name), "renew", options, () => {
+            const error = renewalError(name, token);
+            return error === null ? lock.renew(name, token) : Promise.reject(error);
+          }),
         renewAll: lock.lacksAges
           ? (locks, options) =>
               this.#write("users", "renew all", options, () => Promise.all(locks.map(renewRow)))

@@ -36,7 +36,7 @@ function inSource(folders: string, ...tests: string[]): ChangeRule {
 
 /** Random faults of whole clusters, with their negative controls. */
 const SIMULATED_CLUSTERS = "simulation/slow/{cluster,controls,key-controls,postgres}";
-const CLIENT_RULES = "client-rules/{constants,typescript}";
+const CLIENT_RULES = "client-rules/{constants,typescript,faults/typescript}";
 /** The controls change a client's source by patterns. */
 const CLIENT_FAULTS = "interop/{attach-controls,client-controls,client-races,replaced-texts}";
 const PAGE_CHECKS = "repo/docs/{all-programs,checkers,commands,examples,limits,links,options}";
@@ -251,12 +251,22 @@ export const CHANGE_RULES: readonly ChangeRule[] = [
   {
     paths: ["clients/go/**"],
     checks: ["generated:go"],
-    tests: ["interop/go-client", "client-rules/{constants,go}", CLIENT_FAULTS, "values/*"],
+    tests: [
+      "interop/go-client",
+      "client-rules/{constants,go,faults/go}",
+      CLIENT_FAULTS,
+      "values/*",
+    ],
   },
   {
     paths: ["clients/python/**"],
     checks: ["python", "generated:python"],
-    tests: ["interop/python-client", "client-rules/{constants,python}", CLIENT_FAULTS, "values/*"],
+    tests: [
+      "interop/python-client",
+      "client-rules/{constants,python,faults/python}",
+      CLIENT_FAULTS,
+      "values/*",
+    ],
   },
   // The schedules of each client.
   {

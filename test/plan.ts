@@ -391,6 +391,12 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     needs: [...CLIENT_NEEDS, "haproxy"],
     isLong: true,
   },
+  renewals: {
+    files: ["test/client-rules/faults/*.test.ts"],
+    lanes: 2,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+  },
   attach: {
     files: [
       "test/interop/attach-trial.test.ts",

@@ -17,8 +17,8 @@ export const CASE_MS = 120_000;
 export class RunnerPool {
   #folder = "";
   #command: readonly string[] = [];
-  /** The runner of the previous case, if that has passed. */
-  #idle: RunnerProcess | undefined;
+  /** The runners whose last case has passed. */
+  readonly #idle: RunnerProcess[] = [];
   readonly #started: RunnerProcess[] = [];
 
   /** Without a release, the runners have today's client. */
@@ -33,14 +33,18 @@ export class RunnerPool {
     }, CASE_MS);
   }
 
-  async play(played: Case): ReturnType<typeof play> {
-    const runner = this.#idle ?? this.#start();
-    this.#idle = undefined;
-    const result = await play(runner, played).catch(async (error) => {
-      await runner[Symbol.asyncDispose]();
+  play(played: Case): ReturnType<typeof play> {
+    return this.use(1, ([runner]) => play(runner as RunnerProcess, played));
+  }
+
+  /** Lends `count` runners to `work`, which must finish their clients unless it fails. */
+  async use<T>(count: number, work: (runners: RunnerProcess[]) => Promise<T>): Promise<T> {
+    const runners = Array.from({ length: count }, () => this.#idle.pop() ?? this.#start());
+    const result = await work(runners).catch(async (error) => {
+      await Promise.all(runners.map((runner) => runner[Symbol.asyncDispose]()));
       throw error;
     });
-    this.#idle = runner;
+    this.#idle.push(...runners);
     return result;
   }
 

@@ -1,0 +1,92 @@
+// The cells of the table: each kind of claim, in each number, under each fault, by each route.
+import type { NodeState } from "./fake-node.ts";
+import type { ClaimKind } from "./lease-store.ts";
+
+/** A node's states, each with the simulated millisecond at which it begins. Before the first, the node is healthy. */
+export type Timeline = readonly (readonly [fromMs: number, state: NodeState])[];
+
+export interface Cell {
+  readonly name: string;
+  readonly kind: ClaimKind;
+  /** Number of claims of each pod. */
+  readonly count: number;
+  /** The timelines of the nodes "a" and "b". */
+  readonly nodes: readonly Timeline[];
+  /** With "addresses" one pod has the address of each node, and begins at "a". Two pods share a "balancer". */
+  readonly route: "addresses" | "balancer";
+  /** Maximum calls in flight of one pod. Each call of a batch counts, and a call that renews many claims counts once. */
+  readonly maxCalls: number;
+  /** Maximum calls in flight that name the same claim. */
+  readonly maxCallsOfClaim: number;
+}
+
+/** By then each claim has been renewed, and has found its way to be renewed. */
+export const FAULT_AT_MS = 3_000;
+/** A claim that the last change of a timeline has cut off expires before this time. */
+export const END_AT_MS = 20_000;
+
+const MAX_CALLS_OF_CLAIM = 10;
+/** Up to 16 claims have calls of their own. More claims must not need more calls. */
+const MAX_CALLS = 16 * MAX_CALLS_OF_CLAIM;
+/** Further calls for each claim if a node is older, since that needs a call for each. */
+const MAX_CALLS_AT_OLDER_NODES = 2;
+
+const OLDER: NodeState = { isOlder: true };
+const KILLED: NodeState = { outage: "killed" };
+const FROZEN: Timeline = [[FAULT_AT_MS, { outage: "frozen" }]];
+const SLOW: Timeline = [[FAULT_AT_MS, { delayMs: 1_500 }]];
+
+/** The node is down for 2 s, and returns with an older release. */
+const rolledBackAt = (ms: number): Timeline => [
+  [ms, KILLED],
+  [ms + 2_000, OLDER],
+];
+
+const FAULTS: Readonly<Record<string, Cell["nodes"]>> = {
+  "a frozen node": [FROZEN, []],
+  "a killed node": [[[FAULT_AT_MS, KILLED]], []],
+  "a stopping node": [
+    [
+      [FAULT_AT_MS, { isLeaving: true }],
+      [FAULT_AT_MS + 1_200, { isLeaving: true, fails: { error: "stopped" } }],
+      [FAULT_AT_MS + 5_000, KILLED],
+    ],
+    [],
+  ],
+  "an older node": [[[0, OLDER]], []],
+  "a rollback": [rolledBackAt(FAULT_AT_MS), rolledBackAt(FAULT_AT_MS + 4_000)],
+  "a node without its database": [[[FAULT_AT_MS, { fails: { error: "unavailable" } }]], []],
+  "a frozen node among older nodes": [[[0, OLDER], ...FROZEN], [[0, OLDER]]],
+  "slow nodes": [SLOW, SLOW],
+};
+
+const ROUTES = { addresses: "with two addresses", balancer: "behind a balancer" } as const;
+
+export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, nodes]) =>
+  (["lock", "permit", "job"] as const).flatMap((kind) =>
+    [1, 16, 17, 300].flatMap((count) =>
+      (["addresses", "balancer"] as const).map((route) => ({
+        name: `${kind}s, ${count} ${ROUTES[route]}, outlast ${fault}`,
+        ...{ kind, count, nodes, route },
+        maxCalls: MAX_CALLS + (hasOlderNode(nodes) ? MAX_CALLS_AT_OLDER_NODES * count : 0),
+        maxCallsOfClaim: MAX_CALLS_OF_CLAIM,
+      })),
+    ),
+  ),
+);
+
+/** The cheap cells, and those in which pods fall into step. The extended suite has all. */
+export function isInCi({ kind, count, nodes, route }: Cell): boolean {
+  if (route === "addresses") return count === 1 || count === 17;
+  return nodes === FAULTS["a frozen node"] && (count === 17 || (count === 300 && kind === "lock"));
+}
+
+function hasOlderNode(nodes: Cell["nodes"]): boolean {
+  return nodes.flat().some(([, { isOlder }]) => isOlder);
+}
+
+export function cellNamed(name: string): Cell {
+  const cell = CELLS.find((each) => each.name === name);
+  if (cell === undefined) throw new Error(`no cell is named "${name}"`);
+  return cell;
+}

@@ -1,0 +1,4 @@
+import { testFaults } from "./table.ts";
+
+testFaults("Python with threads");
+testFaults("Python with asyncio");

@@ -285,6 +285,8 @@ export const CHANGE_RULES: readonly ChangeRule[] = [
   },
   { paths: ["deploy/**"], tests: ["repo/deploy/*", "repo/docs/operate", PAGE_CHECKS] },
   { paths: ["bench/**"], tests: ["repo/bench/*", "interop/idle-items"] },
+  { paths: ["test/client-rules/runners/*.py"], tests: ["client-rules/{python,faults/python}"] },
+  { paths: ["test/client-rules/runners/*.ts"], tests: [CLIENT_RULES] },
   { paths: ["test/**"] },
 ];
 

@@ -5,17 +5,23 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
+from datetime import timedelta
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from asgiref.sync import async_to_sync
+from channels.exceptions import ChannelFull, MessageTooLarge
 from nodes import FULL_TOKEN, LONG, Node, raises, until
 
 import hedgerow
-from hedgerow._channel_layer.parts import Assembler, Command, Part
+from hedgerow._channel_layer.message_json import encode_message
+from hedgerow._channel_layer.parts import PART_BODY_BYTES, Assembler, Command, Part, split_message
 from hedgerow.channels import GAP_GROUP, HedgerowChannelLayer
 
 pytestmark = pytest.mark.usefixtures("long_stream_silence")
@@ -297,6 +303,48 @@ def test_mistakes_fail_at_once_and_name_the_fix(new_layer: NewLayer) -> None:
     asyncio.run(layer.close())
     with raises("stopped"):
         asyncio.run(layer.group_send("room", {}))
+
+
+def test_the_layer_has_the_errors_and_the_expiry_of_the_specification(new_layer: NewLayer) -> None:
+    layer = new_layer()
+    channel = join(layer, "room")
+    for send, name in ((layer.send, channel), (layer.group_send, "room")):
+        with pytest.raises(MessageTooLarge, match="the limit is 8388608") as caught:
+            asyncio.run(send(name, {"text": "x" * 9_000_000}))
+        assert isinstance(caught.value, layer.MessageTooLarge)
+        assert isinstance(caught.value, hedgerow.TooLargeError)
+    assert layer.ChannelFull is ChannelFull
+    assert timedelta(seconds=layer.group_expiry) > timedelta(days=10 * 365)
+
+
+def test_the_layer_works_where_channels_is_not_installed() -> None:
+    program = "import sys; sys.modules['channels'] = None; import hedgerow.channels"
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+@pytest.mark.parametrize("is_broken", [False, True], ids=["a gap", "a failed subscription"])
+def test_the_start_of_one_message_and_the_end_of_another_are_not_joined_across(
+    new_layer: NewLayer, monkeypatch: pytest.MonkeyPatch, is_broken: bool
+) -> None:
+    def parts_of(text: str) -> list[bytes]:
+        return split_message("other", Command("group_send", "room"), encode_message({"text": text}))
+
+    unread = [parts_of("a" * PART_BODY_BYTES)[0], None, parts_of("b" * PART_BODY_BYTES)[1], *parts_of("next")]
+    has_joined = threading.Event()
+
+    async def read() -> AsyncIterator[SimpleNamespace]:
+        await asyncio.to_thread(has_joined.wait, LONG)
+        while unread:
+            if (data := unread.pop(0)) is None and is_broken:
+                raise hedgerow.HedgerowError("internal", "broken")
+            yield SimpleNamespace(gap=data is None, data=data)
+        await asyncio.Event().wait()
+
+    layer = new_layer()
+    monkeypatch.setattr(layer._topic._cluster, "subscribe", lambda _: nullcontext(read()))
+    channel = join(layer, "room", GAP_GROUP)
+    has_joined.set()
+    assert receive(layer, channel, 2) == [GAP, {"text": "next"}]
 
 
 CELERY_WORKER = """

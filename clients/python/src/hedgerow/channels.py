@@ -18,6 +18,7 @@ from typing import Any
 
 from ._arguments import check_type
 from ._async_cluster import connect_async
+from ._channel_layer import layer_errors
 from ._channel_layer.layer_topic import LayerTopic
 from ._channel_layer.mailboxes import GAP_GROUP, Mailboxes
 from ._channel_layer.message_json import decode_message, encode_message
@@ -42,6 +43,12 @@ class HedgerowChannelLayer:
     """
 
     extensions = ("groups", "flush")
+    MessageTooLarge = layer_errors.MessageTooLarge
+    """Channels' error for a message above 8 MiB. The raised error is also a `hedgerow.TooLargeError`."""
+    ChannelFull = layer_errors.ChannelFull
+    """No send raises it. A consumer that is too slow gets a gap instead."""
+    group_expiry = 2**31 - 1
+    """A membership lasts as long as its consumer. Channels' specification asks for seconds, and these are 68 years."""
 
     def __init__(self, addresses: str | Iterable[str] = (), *, prefix: str = "channels", **options: Any) -> None:
         _check_name("prefix", prefix)

@@ -10,7 +10,7 @@ import secrets
 from collections.abc import Mapping
 from typing import Any
 
-from .._errors import HedgerowError
+from .layer_errors import MessageTooLargeError
 
 _MAX_MESSAGE_BYTES = 8 * 1024 * 1024
 
@@ -33,7 +33,7 @@ def encode_message(message: Mapping[str, Any]) -> bytes:
     body = (marker + text).encode(errors="surrogatepass")
     if len(body) > _MAX_MESSAGE_BYTES:
         problem = f"the encoded message is {len(body)} bytes, the limit is {_MAX_MESSAGE_BYTES}"
-        raise HedgerowError("too_large", f"{problem}: store its data, and send a link")
+        raise MessageTooLargeError("too_large", f"{problem}: store its data, and send a link")
     return body
 
 

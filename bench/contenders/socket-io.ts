@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createAdapter as postgresAdapter } from "@socket.io/postgres-adapter";
 import { createAdapter as redisAdapter } from "@socket.io/redis-adapter";
 import { createClient } from "@redis/client";
-import { connect } from "hedgerow-client";
-import { createAdapter } from "hedgerow-client/socket.io";
+import { connect } from "hedgerow/client";
+import { createAdapter } from "hedgerow/socket.io";
 import pg from "pg";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
@@ -70,7 +70,8 @@ async function measure(seconds: number): Promise<Sample> {
     while (emitted < job.inFlight) emit();
   });
   const perSecond = (emitted * 1_000) / (performance.now() - startedAt);
-  return { perSecond, p50Ms: latencies.quantile(0.5), p99Ms: latencies.quantile(0.99) };
+  const [p50Ms, p99Ms] = [latencies.quantile(0.5), latencies.quantile(0.99)];
+  return { events: emitted, perSecond, p50Ms, p99Ms };
 }
 
 let isReady = false;

@@ -20,6 +20,8 @@ export interface AdapterOptions {
   readonly prefix?: string | undefined;
   /** Called when this server may have missed events of other servers, at most every 5 s. Notify its own sockets with `io.local.emit`. */
   readonly onGap?: (() => unknown) | undefined;
+  /** For a process without sockets, such as a worker. It gets no events, and no other server waits for it. Default: false. */
+  readonly emitOnly?: boolean | undefined;
   /** Gets the warnings of gaps and of failed publishes. Default: stderr. */
   readonly logger?: Logger | undefined;
 }
@@ -28,6 +30,7 @@ export interface AdapterSettings extends Runtime {
   readonly cluster: TopicClient;
   readonly prefix: string;
   readonly onGap: AdapterOptions["onGap"];
+  readonly emitOnly: boolean;
   readonly logger: Logger;
 }
 
@@ -37,6 +40,7 @@ const RULES: Readonly<Record<keyof AdapterOptions, OptionRule>> = {
     (given) => typeof given === "string" && /^.{0,199}[^/]$/.test(given),
   ],
   onGap: CALLBACK_RULE,
+  emitOnly: ["true or false", (given) => typeof given === "boolean"],
   logger: LOGGER_RULE,
 };
 
@@ -47,6 +51,11 @@ export function settingsOf(cluster: TopicClient, options: AdapterOptions): Adapt
   if (!isObject(options as unknown))
     throw usageError(`createAdapter: options are ${kindOf(options)}: give an object`);
   checkAll("createAdapter", "", RULES, options);
-  const { prefix = "socket.io", onGap, logger = stderrLogger } = options;
-  return { ...webRuntime(), cluster, prefix, onGap, logger: guardedLogger(logger, stderrLogger) };
+  const { prefix = "socket.io", onGap, emitOnly = false } = options;
+  if (emitOnly && onGap !== undefined)
+    throw usageError(
+      "createAdapter: a process with emitOnly gets no events and no gaps: remove onGap",
+    );
+  const logger = guardedLogger(options.logger ?? stderrLogger, stderrLogger);
+  return { ...webRuntime(), cluster, prefix, onGap, emitOnly, logger };
 }

@@ -5,7 +5,7 @@ import type { AdapterSettings } from "./adapter-options.ts";
 import { PART_BODY_BYTES, splitBatch } from "./batch-parts.ts";
 
 const MIB = 1024 * 1024;
-const MAX_LINE_BYTES = 8 * MIB;
+export const MAX_LINE_BYTES = 8 * MIB;
 const MAX_QUEUED_BYTES = 32 * MIB;
 /** An older event is dropped, so a long outage does not end in a flood of stale events. */
 const MAX_QUEUED_MS = 30_000;
@@ -14,7 +14,7 @@ const BYTES_PER_MS = (16 * MIB) / 1_000;
 /** The sender may be this far ahead of its pace, so small batches never wait for a timer. */
 const BURST_MS = 16;
 
-/** The loss of an "event" is a gap. Heartbeats and responses are "control" lines, which Socket.IO repeats or times out. */
+/** The loss of an "event" is a gap. A "control" line, such as a heartbeat or a response, is repeated or has a timeout. */
 export type LineKind = "event" | "control";
 
 interface LineBatch {
@@ -29,11 +29,13 @@ interface LineBatch {
 export class BatchSender {
   readonly #queue: LineBatch[] = [];
   #queuedBytes = 0;
-  #state: "unstarted" | "idle" | "sending" = "unstarted";
+  #isSending = false;
+  #isPaused = false;
   /** The time at which the pace would have sent all bytes so far. */
   #pacedUntil = 0;
   readonly #idle: ConditionVariable;
-  readonly #closed = new AbortController();
+  /** Ends the publishes that a flush has given up. */
+  #abandoned = new AbortController();
 
   /** `onFailed` gets the error of lines that may not have been published, and the number of events among them. */
   constructor(
@@ -44,9 +46,14 @@ export class BatchSender {
     this.#idle = new ConditionVariable(settings.clock);
   }
 
-  /** Lines stay in the queue until this call. */
-  start(): void {
-    void this.#sendAll();
+  /** Lines stay in the queue until `resume`. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#sendSoon();
   }
 
   /** Queues a line. Throws `too_large` or `overloaded`. */
@@ -66,38 +73,42 @@ export class BatchSender {
     batch.bytes += bytes;
     if (kind === "event") batch.events++;
     this.#queuedBytes += bytes;
-    if (this.#state !== "idle") return;
-    this.#state = "sending";
-    afterTick(() => void this.#sendAll());
+    this.#sendSoon();
   }
 
   /** Publishes the queued lines for at most this time, and fails the rest. */
-  async close(graceMs: number): Promise<void> {
+  async flush(graceMs: number): Promise<void> {
     // A server that has never published needs no farewell.
-    const isDone =
-      this.#state === "unstarted"
-        ? this.#queue.every(({ events }) => events === 0)
-        : this.#state === "idle";
-    if (isDone) this.#queue.length = 0;
-    else await this.#idle.wait(graceMs);
+    if (!this.#isSending && this.#queue.every(({ events }) => events === 0)) {
+      while (this.#queue.length > 0) this.#take();
+      return;
+    }
+    await this.#idle.wait(graceMs);
+    if (!this.#isSending && this.#queue.length === 0) return;
     const error = new HedgerowError(
       "stopped",
       "the server has closed with unsent events: check the nodes and the token",
     );
-    this.#closed.abort(error);
+    this.#abandoned.abort(error);
+    this.#abandoned = new AbortController();
     while (this.#queue.length > 0) this.onFailed(error, this.#take().events);
   }
 
+  #sendSoon(): void {
+    if (this.#isSending || this.#isPaused) return;
+    this.#isSending = true;
+    afterTick(() => void this.#sendAll());
+  }
+
   async #sendAll(): Promise<void> {
-    this.#state = "sending";
-    for (;;) {
+    while (!this.#isPaused) {
       this.#dropStale(this.settings.clock.now());
       if (this.#queue.length === 0) break;
       await Promise.all(this.#takeForRequest().map((batch) => this.#send(batch)));
       await this.#keepPace();
     }
-    this.#state = "idle";
-    this.#idle.wakeAll();
+    this.#isSending = false;
+    if (this.#queue.length === 0) this.#idle.wakeAll();
   }
 
   /** Takes one large batch, or several small ones. Otherwise each change of the topic would cost a round trip. */
@@ -114,12 +125,13 @@ export class BatchSender {
 
   async #send({ topic, lines, events }: LineBatch): Promise<void> {
     const { cluster, clock } = this.settings;
+    const { signal } = this.#abandoned;
     const parts = splitBatch(this.serverId, Buffer.from(lines.join("\n")));
     try {
       for (const [index, part] of parts.entries()) {
         if (index > 0) await this.#keepPace();
         this.#pacedUntil = Math.max(this.#pacedUntil, clock.now()) + part.length / BYTES_PER_MS;
-        await cluster.publish(topic, part, { signal: this.#closed.signal });
+        await cluster.publish(topic, part, { signal });
       }
     } catch (error) {
       this.onFailed(error, events);

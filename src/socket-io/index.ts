@@ -2,8 +2,8 @@
 import type { Adapter } from "socket.io-adapter";
 import { usageError } from "../errors.ts";
 import { type AdapterOptions, settingsOf, type TopicClient } from "./adapter-options.ts";
+import { ClusteredServer } from "./clustered-server.ts";
 import { NamespaceAdapter } from "./namespace-adapter.ts";
-import { ServerTopics } from "./server-topics.ts";
 
 export type { AdapterOptions };
 
@@ -19,18 +19,19 @@ export function createAdapter(
   options: AdapterOptions = {},
 ): (namespace: Adapter["nsp"]) => Adapter {
   const settings = settingsOf(cluster, options);
-  const topicsByServer = new WeakMap<object, ServerTopics>();
+  const servers = new WeakMap<object, ClusteredServer>();
   // Socket.IO calls it with `new`, which an arrow function would refuse.
   return function adapterOf(namespace) {
     if (namespace.server.opts?.connectionStateRecovery) {
       const problem = "createAdapter: topics store no events for connectionStateRecovery";
       throw usageError(`${problem}: remove that option of the server`);
     }
-    let topics = topicsByServer.get(namespace.server);
-    if (topics === undefined || topics.isClosed) {
-      topics = new ServerTopics(settings);
-      topicsByServer.set(namespace.server, topics);
+    let server = servers.get(namespace.server);
+    // A namespace that a listener creates during `io.close()` must not start the server again.
+    if (server === undefined || (server.isClosed && namespace.name === "/")) {
+      server = new ClusteredServer(settings);
+      servers.set(namespace.server, server);
     }
-    return new NamespaceAdapter(namespace, topics, settings.clock);
+    return new NamespaceAdapter(namespace, server);
   };
 }

@@ -1,93 +1,127 @@
+import type { Adapter, BroadcastOptions, Room, SocketId } from "socket.io-adapter";
+import { BaseAdapter } from "./base-adapter.ts";
+import type { ClusteredServer } from "./clustered-server.ts";
 import {
-  Adapter,
-  type BroadcastOptions,
-  ClusterAdapterWithHeartbeat,
-  type ClusterMessage,
-  type ClusterResponse,
-  MessageType,
-  type Room,
-} from "socket.io-adapter";
-import type { Clock } from "../runtime/runtime.ts";
-import type { ServerTopics } from "./server-topics.ts";
-import { SpacedCall } from "./spaced-call.ts";
+  encodeOptions,
+  MESSAGE_TYPE,
+  type MessageData,
+  type ServerMessage,
+} from "./server-messages.ts";
 
-/** After a gap, each server asks all others for a heartbeat. One for each request would flood the topic, and cause the next gap. */
-const MIN_HEARTBEAT_INTERVAL_MS = 250;
+/** The timeout of Socket.IO's own adapters. */
+const DEFAULT_TIMEOUT_MS = 5_000;
 
-/** Socket.IO's methods for the sockets of this server alone. */
-const LOCAL = Adapter.prototype;
-
-/**
- * The adapter of one namespace. Socket.IO's cluster adapter reaches the server's own sockets only after it has awaited the
- * publish, so `socket.emit("b")` would overtake an earlier `io.emit("a")`. The overridden methods reach them at once.
- */
-export class NamespaceAdapter extends ClusterAdapterWithHeartbeat {
-  /** All namespaces of a server share its id, and thus its topic for responses. */
-  protected override readonly uid: string;
-  readonly #heartbeat: SpacedCall;
+/** Turns Socket.IO's calls for one namespace into messages. Its calls also work after `close`, which precedes the last `disconnect` listener. */
+export class NamespaceAdapter extends BaseAdapter {
+  #isOpen = true;
 
   constructor(
     namespace: Adapter["nsp"],
-    private readonly topics: ServerTopics,
-    clock: Clock,
+    private readonly server: ClusteredServer,
   ) {
-    super(namespace, {});
-    this.uid = topics.serverId;
-    this.#heartbeat = new SpacedCall(clock, MIN_HEARTBEAT_INTERVAL_MS, () =>
-      super.publish({ type: MessageType.HEARTBEAT }),
-    );
-    topics.add(this);
-    this.init(); // Socket.IO 4.8.1 does not call it, and would find the other servers only by their next heartbeats
+    super(namespace);
+    server.add(this);
   }
 
-  override publish(message: Parameters<ClusterAdapterWithHeartbeat["publish"]>[0]): void {
-    if (message.type === MessageType.HEARTBEAT) this.#heartbeat.request();
-    else super.publish(message);
+  /** A socket that was in a middleware still connects to a namespace that has closed meanwhile. */
+  override addAll(id: SocketId, rooms: Set<Room>): Promise<void> | void {
+    if (!this.#isOpen) this.server.add(this);
+    this.#isOpen = true;
+    this.server.onSocket();
+    return super.addAll(id, rooms);
+  }
+
+  override close(): Promise<void> {
+    this.#isOpen = false;
+    return this.server.remove(this);
+  }
+
+  override async serverCount(): Promise<number> {
+    return this.server.serverCount(this.nsp.name);
   }
 
   override broadcast(packet: unknown, opts: BroadcastOptions): Promise<void> {
-    this.#publishUnlessLocal(MessageType.BROADCAST, opts, { packet });
-    return Promise.resolve(LOCAL.broadcast.call(this, packet, opts));
+    return this.#applyEverywhere(MESSAGE_TYPE.broadcast, opts, { packet });
   }
 
   override addSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    this.#publishUnlessLocal(MessageType.SOCKETS_JOIN, opts, { rooms });
-    return Promise.resolve(LOCAL.addSockets.call(this, opts, rooms));
+    return this.#applyEverywhere(MESSAGE_TYPE.join, opts, { rooms });
   }
 
   override delSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    this.#publishUnlessLocal(MessageType.SOCKETS_LEAVE, opts, { rooms });
-    return Promise.resolve(LOCAL.delSockets.call(this, opts, rooms));
+    return this.#applyEverywhere(MESSAGE_TYPE.leave, opts, { rooms });
   }
 
   override disconnectSockets(opts: BroadcastOptions, close: boolean): Promise<void> {
-    this.#publishUnlessLocal(MessageType.DISCONNECT_SOCKETS, opts, { close });
-    return Promise.resolve(LOCAL.disconnectSockets.call(this, opts, close));
+    return this.#applyEverywhere(MESSAGE_TYPE.disconnect, opts, { close });
   }
 
-  override async close(): Promise<void> {
-    if (!this.topics.has(this)) return;
-    this.#heartbeat.cancel();
-    super.close();
-    await this.topics.remove(this);
+  /** Socket.IO awaits `serverCount()` calls of `onClientCount`. Other servers may respond, so the last call has the sum of all. */
+  override broadcastWithAck(
+    packet: unknown,
+    opts: BroadcastOptions,
+    onClientCount: (clientCount: number) => void,
+    onAck: (value: unknown) => void,
+  ): void {
+    const { name } = this.nsp;
+    let total = 0;
+    if (!opts.flags?.local) {
+      const request = this.#messageOf(MESSAGE_TYPE.broadcast, opts, { packet });
+      this.server.request(request, opts.flags?.timeout ?? 0, {
+        onAck,
+        onResponses(error, responses) {
+          for (const { clientCount = 0 } of responses) total += clientCount;
+          if (error === null) onClientCount(total);
+        },
+      });
+    }
+    total += this.server.namespaces.broadcastWithAck(name, packet, opts, onAck);
+    for (let others = this.server.serverCount(name) - 1; others > 0; others--) onClientCount(0);
+    if (opts.flags?.local) onClientCount(total);
   }
 
-  /** The result is an offset for stored events, which topics do not have. */
-  protected override async doPublish(message: ClusterMessage): Promise<string> {
-    this.topics.sendToAll(message);
-    return "";
+  override async fetchSockets(opts: BroadcastOptions): Promise<object[]> {
+    const local = this.server.namespaces.fetchSockets(this.nsp.name, opts);
+    if (opts.flags?.local) return await local;
+    const request = this.#messageOf(MESSAGE_TYPE.fetchSockets, opts, {});
+    const responses = await new Promise<readonly MessageData[]>((resolve, reject) =>
+      this.server.request(request, opts.flags?.timeout || DEFAULT_TIMEOUT_MS, {
+        onResponses: (error, responses) => (error === null ? resolve(responses) : reject(error)),
+      }),
+    );
+    return [...(await local), ...responses.flatMap(({ sockets = [] }) => sockets)];
   }
 
-  protected override async doPublishResponse(
-    uid: string,
-    response: ClusterResponse,
+  override async serverSideEmit(packet: unknown[]): Promise<void> {
+    const ack = packet.at(-1);
+    const message = { nsp: this.nsp.name, type: MESSAGE_TYPE.serverSideEmit, data: { packet } };
+    if (typeof ack !== "function") return void this.server.send(message);
+    packet.pop();
+    this.server.request(message, DEFAULT_TIMEOUT_MS, {
+      onResponses(error, responses) {
+        const values = responses.map((response) => response.packet);
+        ack(error, values);
+      },
+    });
+  }
+
+  /** The server's own sockets get the call at once. Otherwise `socket.emit("b")` would overtake an earlier `io.emit("a")`. */
+  #applyEverywhere(
+    type: ServerMessage["type"],
+    opts: BroadcastOptions,
+    fields: MessageData,
   ): Promise<void> {
-    this.topics.sendTo(uid, response);
+    const message = this.#messageOf(type, opts, fields);
+    if (!opts.flags?.local) this.server.send(message);
+    this.server.namespaces.apply(message, opts);
+    return Promise.resolve();
   }
 
-  #publishUnlessLocal(type: MessageType, to: BroadcastOptions, fields: object): void {
-    if (to.flags?.local) return;
-    const opts = { rooms: [...to.rooms], except: [...(to.except ?? [])], flags: to.flags };
-    this.topics.sendToAll({ nsp: this.nsp.name, type, data: { opts, ...fields } });
+  #messageOf(
+    type: ServerMessage["type"],
+    opts: BroadcastOptions,
+    fields: MessageData,
+  ): ServerMessage {
+    return { nsp: this.nsp.name, type, data: { opts: encodeOptions(opts), ...fields } };
   }
 }

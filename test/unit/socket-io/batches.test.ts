@@ -46,16 +46,14 @@ test("a sender's next batch drops its incomplete one", () => {
 test("the lines of one tick share a message, and a failed publish reports them all", async () => {
   const { sender, publish, onFailed } = newSender();
   publish.mockImplementation(() => Promise.reject("down"));
-  sender.start();
   for (let n = 0; n < 1_000; n++) sender.add("topic", "line");
-  await sender.close(1);
+  await sender.flush(1);
   expect(onFailed.mock.calls).toEqual([["down", 1_000]]);
 });
 
 test("the parts of a large line wait for the pace", async () => {
   const { sender, publish, clock } = newSender();
   sender.add("topic", "x".repeat(4e6));
-  sender.start();
   for (const parts of [2, 3, 4]) {
     await until(() => clock.timers.size > 0);
     expect(publish).toHaveBeenCalledTimes(parts);
@@ -63,14 +61,15 @@ test("the parts of a large line wait for the pace", async () => {
   }
 });
 
-test("without a node, the queue holds 32 MiB for 30 s, and a close reports the rest", async () => {
+test("without a node, the queue holds 32 MiB for 30 s, and a flush reports the rest", async () => {
   const { sender, clock, onFailed } = newSender();
+  sender.pause();
   const add = () => sender.add("topic", "x".repeat(8e6));
   for (let n = 0; n < 4; n++) add();
   expect(add).toThrow("32 MiB");
   clock.pass(30_001);
   add();
   expect(onFailed).toHaveBeenCalledTimes(4);
-  await Promise.all([sender.close(5_000), clock.pass(5_000)]);
+  await Promise.all([sender.flush(5_000), clock.pass(5_000)]);
   expect(onFailed).toHaveBeenCalledTimes(5);
 });

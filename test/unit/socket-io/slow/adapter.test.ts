@@ -1,79 +1,20 @@
 // Real Socket.IO servers and clients, with a real node.
 import { expect, mock, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { createServer } from "node:http";
 import { Server } from "socket.io";
-import { io as openSocket, type Socket } from "socket.io-client";
-import {
-  type Cluster,
-  connect,
-  type LogFields,
-  silentLogger,
-} from "../../../../src/client/node.ts";
 import type { TopicClient } from "../../../../src/socket-io/adapter-options.ts";
+import { splitBatch } from "../../../../src/socket-io/batch-parts.ts";
 import { type AdapterOptions, createAdapter } from "../../../../src/socket-io/index.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { start } from "../../../kit/started.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
-import { until } from "../../../kit/wait.ts";
-
-const LONG_MS = 60_000;
-
-async function startNode(): Promise<string> {
-  const store = `sqlite:${await temporaryFolder()}/hedgerow.db`;
-  const address = "127.0.0.1:0";
-  const node = await start({ store, address, http: address, lease: "60s", logger: silentLogger });
-  return node.httpUrl as string;
-}
-
-function clientOf(url: string, options = {}): Cluster {
-  const cluster = connect(url, { timeoutMs: LONG_MS, logger: silentLogger, ...options });
-  atEnd(() => cluster.close());
-  return cluster;
-}
-
-/** A Socket.IO server with the adapter. */
-class Pod {
-  readonly io: Server;
-  readonly #port = freePort();
-  log = "";
-  gaps = 0;
-
-  constructor(cluster: TopicClient, options: AdapterOptions = {}) {
-    const warn = (text: string, fields?: LogFields) =>
-      (this.log += `${text} ${JSON.stringify(fields)}\n`);
-    const logger = { ...silentLogger, warn, error: warn };
-    const adapter = createAdapter(cluster, { logger, onGap: () => this.gaps++, ...options });
-    this.io = new Server(createServer().listen(this.#port, "127.0.0.1"), { adapter });
-    atEnd(() => this.io.close());
-  }
-
-  /** Connects a client. `events` gets the first argument of each event. */
-  async join(namespace = "/"): Promise<{ socket: Socket; events: unknown[] }> {
-    const socket = openSocket(`http://127.0.0.1:${this.#port}${namespace}`, {
-      transports: ["websocket"],
-      forceNew: true,
-    });
-    atEnd(() => socket.close());
-    const events: unknown[] = [];
-    socket.onAny((_, value) => events.push(value));
-    await until(() => socket.connected);
-    return { socket, events };
-  }
-
-  async untilServers(count: number): Promise<void> {
-    await until(
-      `${count} servers`,
-      async () => (await this.io.sockets.adapter.serverCount()) === count,
-    );
-  }
-}
+import { failureOf, until } from "../../../kit/wait.ts";
+import { clientOf, LONG_MS, Pod, startNode } from "./pods.ts";
 
 async function twoPods(cluster?: TopicClient, options?: AdapterOptions): Promise<[Pod, Pod]> {
   const url = cluster ? "" : await startNode();
-  const [a, b] = [0, 1].map(() => new Pod(cluster ?? clientOf(url), options)) as [Pod, Pod];
+  const [a, b] = [0, 1].map(() => Pod.on(cluster ?? clientOf(url), options)) as [Pod, Pod];
   await Promise.all([a.untilServers(2), b.untilServers(2)]);
   return [a, b];
 }
@@ -138,7 +79,7 @@ test("while the node is down, a server serves its own sockets, and later connect
   atEnd(() => proxy.refuse());
   await proxy.refuse();
   const { publish, subscribe } = clientOf(`http://${proxy.host}`);
-  const a = new Pod({
+  const a = Pod.on({
     publish,
     subscribe: (topic, options) => subscribe(topic, { ...options, timeoutMs: 1_000 }),
   });
@@ -153,7 +94,7 @@ test("while the node is down, a server serves its own sockets, and later connect
 test("nothing is published before a node has confirmed both subscriptions", async () => {
   const cluster = clientOf(await startNode());
   const calls: string[] = [];
-  new Pod({
+  Pod.on({
     publish: async () => void calls.push("publish"),
     async subscribe(topic, options) {
       await Bun.sleep(topic.includes("responses") ? 100 : 0);
@@ -222,9 +163,11 @@ test("many requests for a heartbeat share their responses", async () => {
   const { publish, subscribe } = clientOf(await startNode());
   const counted = mock(publish);
   const [a] = await twoPods({ subscribe, publish: counted });
-  for (let n = 0; n < 300; n++) void a.io.sockets.adapter.init();
+  const greetings = Array(300).fill('{"nsp":"/","type":1}').join("\n");
+  const closed = Buffer.from(`${greetings}\n{"nsp":"/","type":13}`);
+  await publish("socket.io/events", splitBatch("x".repeat(26), closed)[0] as Buffer);
   await a.io.timeout(LONG_MS).fetchSockets();
-  expect(counted.mock.calls.join().match(/"type":2,/g)?.length).toBeLessThan(50);
+  expect(counted.mock.calls.join().match(/"type":2}/g)?.length).toBeLessThan(50);
 });
 
 test("a foreign message, a failing listener and a failing onGap are logged, and later events arrive", async () => {
@@ -254,8 +197,60 @@ test("a scope's token works for its prefixes, which stay apart, and another pref
   blog[0].io.emit("e", "blog");
   await until(() => buyer.events.length && reader.events.length);
   expect([buyer.events, reader.events]).toEqual([["shop"], ["blog"]]);
-  const outside = new Pod(cluster);
+  const outside = Pod.on(cluster);
   await until(() => /cannot subscribe.*forbidden/.test(outside.log));
+});
+
+test("a response above the limit fails its request with an error that names the limit", async () => {
+  const [a, b] = await twoPods();
+  const large = "x".repeat(9e6);
+  b.io.on("connection", (socket) => (socket.data = large)).on("ask", (reply) => reply(large));
+  await b.join();
+  for (const request of [() => a.io.fetchSockets(), () => a.io.serverSideEmitWithAck("ask")]) {
+    expect(await failureOf(request())).toMatchObject({
+      code: "too_large",
+      message: expect.stringContaining("limit of 8 MiB: fetch fewer sockets"),
+    });
+  }
+  expect(b.log).not.toContain("emit a link");
+  expect([a.gaps, await a.io.in("nobody").fetchSockets()]).toEqual([0, []]);
+});
+
+test("socket data that JSON cannot hold fails fetchSockets with its cause", async () => {
+  const [a, b] = await twoPods();
+  b.io.on("connection", (socket) => (socket.data = 1n));
+  await b.join();
+  expect(`${await failureOf(a.io.fetchSockets())}`).toMatch(/cannot respond.*BigInt/);
+});
+
+test("a local event with acknowledgements waits for no other server", async () => {
+  const [a] = await twoPods();
+  await a.join();
+  expect(await a.io.local.timeout(5_000).emitWithAck("id")).toHaveLength(1);
+});
+
+test("a request after the server's close still gets its responses", async () => {
+  const [a, b] = await twoPods();
+  await b.join();
+  await a.io.close();
+  expect(await a.io.fetchSockets()).toHaveLength(1);
+  await b.untilServers(1);
+});
+
+test("a process with emitOnly subscribes only for a request, and warns of a socket", async () => {
+  const cluster = clientOf(await startNode());
+  const [web] = await twoPods(cluster);
+  const { events } = await web.join();
+  const subscribe = mock(cluster.subscribe);
+  const worker = Pod.on({ publish: cluster.publish, subscribe }, { emitOnly: true });
+  worker.io.emit("e", "done");
+  await until(() => events.length === 1);
+  expect(subscribe).not.toHaveBeenCalled();
+  expect(await worker.io.fetchSockets()).toHaveLength(1);
+  await until(() => subscribe.mock.calls.every(([, options]) => options?.signal?.aborted));
+  expect([await web.io.sockets.adapter.serverCount(), worker.log]).toEqual([2, ""]);
+  await worker.join();
+  expect(worker.log).toContain("remove emitOnly");
 });
 
 test("a wrong argument throws at once, and names the fix", () => {
@@ -263,6 +258,7 @@ test("a wrong argument throws at once, and names the fix", () => {
   expect(() => createAdapter("a URL" as never)).toThrow("give the result of connect");
   expect(() => createAdapter(cluster, { prefix: "shop/" })).toThrow("no slash");
   expect(() => createAdapter(cluster, { key: "shop" } as never)).toThrow("prefix");
+  expect(() => createAdapter(cluster, { emitOnly: true, onGap() {} })).toThrow("remove onGap");
   const options = { adapter: createAdapter(cluster), connectionStateRecovery: {} };
   expect(() => new Server(options)).toThrow("remove that option");
 });

@@ -1,0 +1,109 @@
+import { ConditionVariable } from "../concurrency/condition-variable.ts";
+import type { Clock, Timer } from "../runtime/runtime.ts";
+import { MESSAGE_TYPE, type ServerMessage, WHOLE_SERVER } from "./server-messages.ts";
+
+const SWEEP_INTERVAL_MS = 1_000;
+/** Silence is counted in sweeps. By the clock, a process that was blocked would forget all servers before it reads their heartbeats. */
+const MAX_SILENT_SWEEPS = 10;
+/** Time for the responses to the first greeting. A server may hold its heartbeat back for 250 ms. */
+const ROLL_CALL_MS = 500;
+/** If no node has taken the greeting by then, requests no longer wait for the roll call. */
+const MAX_ROLL_CALL_MS = 5_000;
+
+interface RosterEntry {
+  /** The server may have missed earlier requests. */
+  readonly listensSince: number;
+  silentSweeps: number;
+}
+
+/** The other servers that run, and the namespaces that they have. */
+export class ServerRoster {
+  /** The servers by namespace. Those of 0.10.0 are not under `WHOLE_SERVER`. */
+  readonly #servers = new Map<string, Map<string, RosterEntry>>();
+  readonly #rollCallEnded: ConditionVariable;
+  /** null after the roll call. */
+  #rollCall: Timer | null = null;
+  #sweep: Timer;
+  #hasGreeted = false;
+
+  /** `onRemoved` is called when a server has left a namespace, or has ended. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onRemoved: (server: string) => void,
+  ) {
+    this.#rollCallEnded = new ConditionVariable(clock);
+    this.#endRollCallAfter(MAX_ROLL_CALL_MS);
+    this.#sweep = this.#scheduleSweep();
+  }
+
+  /** Whether this server's greeting has returned from the topic. */
+  get hasGreeted(): boolean {
+    return this.#hasGreeted;
+  }
+
+  onGreetingReturned(): void {
+    if (!this.#hasGreeted && this.#rollCall !== null) this.#endRollCallAfter(ROLL_CALL_MS);
+    this.#hasGreeted = true;
+  }
+
+  /** Each message is a sign of life, since 0.10.0 sends no heartbeat soon after a request. */
+  onMessage(server: string, { nsp, type }: ServerMessage): void {
+    const entry = this.#servers.get(nsp)?.get(server);
+    if (type === MESSAGE_TYPE.closeNotice) this.#remove(nsp, server);
+    else if (entry !== undefined) entry.silentSweeps = 0;
+    else {
+      const listensSince = type === MESSAGE_TYPE.greeting ? this.clock.now() : -Infinity;
+      const entries = this.#servers.get(nsp) ?? new Map<string, RosterEntry>();
+      this.#servers.set(nsp, entries.set(server, { listensSince, silentSweeps: 0 }));
+    }
+  }
+
+  /** Number of the other servers that have this namespace. */
+  countIn(nsp: string): number {
+    return this.#servers.get(nsp)?.size ?? 0;
+  }
+
+  has(nsp: string, server: string): boolean {
+    return this.#servers.get(nsp)?.has(server) === true;
+  }
+
+  /** Returns the servers that will respond to a request that is sent now. It waits at most `maxWaitMs` for the roll call. */
+  async respondersIn(nsp: string, maxWaitMs: number): Promise<string[]> {
+    const askedAt = this.clock.now();
+    if (this.#rollCall !== null) await this.#rollCallEnded.wait(maxWaitMs);
+    const entries = [nsp, WHOLE_SERVER].flatMap((name) => [...(this.#servers.get(name) ?? [])]);
+    return [...new Map(entries)]
+      .filter(([, { listensSince }]) => listensSince <= askedAt)
+      .map(([server]) => server);
+  }
+
+  stop(): void {
+    this.#sweep.cancel();
+    this.#rollCall?.cancel();
+  }
+
+  #endRollCallAfter(ms: number): void {
+    this.#rollCall?.cancel();
+    this.#rollCall = this.clock.schedule(ms, () => {
+      this.#rollCall = null;
+      this.#rollCallEnded.wakeAll();
+    });
+  }
+
+  #scheduleSweep(): Timer {
+    return this.clock.schedule(SWEEP_INTERVAL_MS, () => {
+      this.#sweep = this.#scheduleSweep();
+      for (const [nsp, entries] of this.#servers) {
+        for (const [server, entry] of entries)
+          if (++entry.silentSweeps > MAX_SILENT_SWEEPS) this.#remove(nsp, server);
+      }
+    });
+  }
+
+  #remove(nsp: string, server: string): void {
+    const entries = this.#servers.get(nsp);
+    if (entries?.delete(server) !== true) return;
+    if (entries.size === 0) this.#servers.delete(nsp);
+    this.onRemoved(server);
+  }
+}

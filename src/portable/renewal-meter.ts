@@ -18,18 +18,14 @@ export class RenewalMeter {
     return this.clock.now() < this.#slowUntil;
   }
 
-  /** Makes the renewals count as slow, as if a slow one had just ended. */
-  markSlow(): void {
-    this.#slowUntil = this.clock.now() + SLOW_FOR_MS;
-  }
-
   /** Awaits a renewal. A failed one counts too. */
   async measure<T>(renewal: Promise<T>): Promise<T> {
     const began = this.clock.now();
     try {
       return await renewal;
     } finally {
-      if (this.clock.now() - began >= SLOW_RENEWAL_MS) this.markSlow();
+      const now = this.clock.now();
+      if (now - began >= SLOW_RENEWAL_MS) this.#slowUntil = now + SLOW_FOR_MS;
     }
   }
 }

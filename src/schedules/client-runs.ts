@@ -184,15 +184,8 @@ export class ClientRuns {
 
   /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
   async renew(name: string, token: string, options: AttemptCallOptions): Promise<RunRenewal> {
-    const renewal = this.#renewRunning(name, token, options);
-    // Only clients before 0.9.0 and users of the plain protocol lack `ownTimer`. They do not limit their own starts.
-    return await (options.ownTimer ? renewal : this.#starts.countSingleRenewal(renewal));
-  }
-
-  /** Like `renew`, but the `StartWindow` does not count it as a call. `renewAll` makes many of these in one call. */
-  #renewRunning(name: string, token: string, options: AttemptCallOptions): Promise<RunRenewal> {
     const isNew = this.#running.get(name)?.token !== token;
-    return this.#renew(name, token, options, isNew && options.ownTimer === true);
+    return await this.#renew(name, token, options, isNew && options.ownTimer === true);
   }
 
   async #renew(
@@ -264,7 +257,7 @@ export class ClientRuns {
     const isChecked = runs.map((run) => {
       const { name, token, ownTimer } = run;
       const needsCheck = this.#needsCheck(run, now);
-      if (needsCheck) checked.push(this.#renewRunning(name, token, { timeoutMs, ownTimer }));
+      if (needsCheck) checked.push(this.renew(name, token, { timeoutMs, ownTimer }));
       else unchecked.push(run);
       return needsCheck;
     });

@@ -15,12 +15,6 @@ export const MAX_STARTS = { usual: 32, slow: 1 };
  * have sent its renewal to another node.
  */
 const CONFIRM_WITHIN_MS = 2_000;
-/**
- * Maximum `RenewRun` calls of clients before 0.9.0 in progress before renewals count as slow. Such a client renews each
- * attempt by its own call, and retries it every 250 ms until one succeeds. By the time a renewal has taken 500 ms,
- * those retries would be more than a busy node can serve.
- */
-export const MAX_SINGLE_RENEWALS = 64;
 
 /** A slot of the `StartWindow`. Disposing of it frees the slot, unless `keepFor` was called. */
 export interface Start extends Disposable {
@@ -36,7 +30,6 @@ export interface Start extends Disposable {
  */
 export class StartWindow {
   #starts = 0;
-  #singleRenewals = 0;
   readonly #renewals: RenewalMeter;
   readonly #waiting = new WaitingList();
   /** The timers that free the slots of `keepFor`, by the schedule's name. */
@@ -80,19 +73,6 @@ export class StartWindow {
       return await this.#renewals.measure(work);
     } finally {
       for (const name of names) this.#confirm(name);
-    }
-  }
-
-  /**
-   * Awaits an older client's `RenewRun` call. If too many such calls are in progress, the limit drops to
-   * `MAX_STARTS.slow`.
-   */
-  async countSingleRenewal<T>(renewal: Promise<T>): Promise<T> {
-    if (++this.#singleRenewals > MAX_SINGLE_RENEWALS) this.#renewals.markSlow();
-    try {
-      return await renewal;
-    } finally {
-      this.#singleRenewals--;
     }
   }
 

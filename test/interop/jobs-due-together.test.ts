@@ -151,7 +151,8 @@ POSTGRES.describe("jobs that are due together", () => {
     const load = { count: scaled(1_000), cores: 0.25 };
     testLoad([...languages, RELEASED], { ...load, jobSeconds: 0 });
     testLoad(languages, { ...load, jobSeconds: 20 });
-    // The node cannot serve a renewal for each of these, so it must hold back the starts of an older client.
-    testLoad(["Node", RELEASED], { ...load, count: scaled(3_000), jobSeconds: 20 });
+    testLoad(["Node"], { ...load, count: scaled(3_000), jobSeconds: 20 });
+    // This client renews each job by its own call, so cron.md says to update it before it runs hundreds at once.
+    testLoad([RELEASED], { ...load, count: scaled(150), jobSeconds: 20 });
   });
 });

@@ -5,14 +5,8 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { RunService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { scheduleRoutes } from "../../../src/http/api/schedules.ts";
 import type { PeerRoute, ServedCall } from "../../../src/rpc/port.ts";
-import type {
-  AttemptCallOptions,
-  ClientRuns,
-  LeasedRun,
-  RunRequest,
-} from "../../../src/schedules/client-runs.ts";
+import type { ClientRuns, LeasedRun, RunRequest } from "../../../src/schedules/client-runs.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
-import { MAX_SINGLE_RENEWALS, MAX_STARTS } from "../../../src/schedules/start-window.ts";
 import { MINUTE_MS, ScheduleStory } from "./schedule-story.ts";
 
 const ID = "0123456789abcdef";
@@ -75,64 +69,34 @@ test("while its renewals are slow, a node grants one attempt at a time", () => {
   expect(grants.size).toBe(33);
 });
 
-/** Renews `count` times at once. Each attempt gets several calls, as from a client that retries. */
-function renewTogether(
-  clients: ClientRuns,
-  grants: Map<string, LeasedRun>,
-  count: number,
-  options: AttemptCallOptions = {},
-): Promise<unknown> {
-  const granted = [...grants];
-  return Promise.all(
-    Array.from({ length: count }, (_, n) => {
-      const [name, { token }] = granted[n % granted.length] as [string, LeasedRun];
-      return clients.renew(name, token, options);
-    }),
-  );
-}
-
-test.each([
-  { renewals: MAX_SINGLE_RENEWALS, ownTimer: false, starts: MAX_STARTS.usual },
-  { renewals: MAX_SINGLE_RENEWALS + 1, ownTimer: false, starts: MAX_STARTS.slow },
-  { renewals: MAX_SINGLE_RENEWALS + 1, ownTimer: true, starts: MAX_STARTS.usual },
-])(
-  "after $renewals renewals at once with ownTimer $ownTimer, a node starts $starts attempts",
-  ({ renewals, ownTimer, starts }) => {
-    const story = new ScheduleStory({ nodes: 2 });
-    const [a] = clientsOf(story);
-    const grants = acquireEach(a, 80);
-    story.until("32 grants", MINUTE_MS, () => grants.size === 32);
-    story.value(renewTogether(a, grants, renewals, { ownTimer }));
+test("120 fast renewals at once delay no start, even if other attempts are renewed at another node", () => {
+  const story = new ScheduleStory({ nodes: 2 });
+  const [a, b] = clientsOf(story);
+  /** Acquires at `a`, and confirms each grant at `renewer`. Returns the grants so far. */
+  const start = (prefix: string, count: number, renewer: ClientRuns): Map<string, string> => {
+    const tokens = new Map<string, string>();
+    for (let n = 0; n < count; n++) {
+      const name = `${prefix}-${n}`;
+      void a.acquire(requestFor(name), {}).then(async ({ leased }) => {
+        if (!leased) return;
+        tokens.set(name, leased.token);
+        await renewer.renew(name, leased.token, {});
+      });
+    }
+    return tokens;
+  };
+  const running = start("running", 120, a);
+  story.until("the running jobs", 2 * MINUTE_MS, () => running.size === 120);
+  const renewForSecond = (): void => {
+    story.value(Promise.all(Array.from(running, ([name, token]) => a.renew(name, token, {}))));
     story.pass(1_000);
-    expect(grants.size).toBe(32 + starts);
-  },
-);
-
-test("renewals that have ended or failed hold back no later start", () => {
-  const story = new ScheduleStory({ nodes: 2 });
-  const [a] = clientsOf(story);
-  const grants = acquireEach(a, 200);
-  story.until("32 grants", MINUTE_MS, () => grants.size === 32);
-  const unknown = Array.from({ length: MAX_SINGLE_RENEWALS + 1 }, () => a.renew("none", "1", {}));
-  story.value(Promise.allSettled(unknown));
-  story.value(renewTogether(a, grants, MAX_SINGLE_RENEWALS + 1));
-  const recovered = 32 + MAX_STARTS.slow + MAX_STARTS.usual;
-  story.until("the usual starts", 3_000, () => grants.size === recovered);
-  story.value(renewTogether(a, new Map([...grants].slice(-32)), 32));
-  story.pass(1_000);
-  expect(grants.size).toBe(recovered + MAX_STARTS.usual);
-});
-
-test("a RenewRuns of many attempts holds back no start", () => {
-  const story = new ScheduleStory({ nodes: 2 });
-  const [a] = clientsOf(story);
-  const grants = acquireEach(a, 200);
-  const granted = MAX_SINGLE_RENEWALS + MAX_STARTS.usual;
-  story.until("the grants", 2 * MINUTE_MS, () => grants.size === granted);
-  const runs = Array.from(grants, ([name, { token }]) => ({ name, token }));
-  void a.renewAll(runs, 3_000, {});
-  story.pass(1_000);
-  expect(grants.size).toBe(granted + MAX_STARTS.usual);
+  };
+  renewForSecond();
+  const [elsewhere, others] = [start("elsewhere", 10, b), start("other", 30, a)];
+  for (let second = 0; second < 60 && elsewhere.size + others.size === 0; second++)
+    renewForSecond();
+  renewForSecond();
+  expect([elsewhere.size, others.size]).toEqual([10, 30]);
 });
 
 test("a call that waits for its turn to start gets no attempt just before its timeout", () => {

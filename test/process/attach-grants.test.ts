@@ -13,6 +13,7 @@ const SHARDS = 31;
 const FLAGS = ["--attach", "--shards", `${SHARDS}`, "--lease", "120s"];
 /** Longer than a node waits for its own work, or for other nodes at a stop. */
 const HOLD_MS = 2_300;
+const ALL_ROLES = { leads: true, owns: true };
 
 interface Attached {
   readonly attachment: string;
@@ -27,7 +28,6 @@ interface Grants {
 
 /** Renews every 25 ms. While it withholds its confirmations, it lists lost grants as in use. */
 class RawProcess {
-  roles: object = { leads: true, owns: true };
   /** Tokens by shard, or "leader". */
   held = new Map<string, string>();
   #inUse = new Map<string, string>();
@@ -37,12 +37,13 @@ class RawProcess {
   private constructor(
     readonly node: ServedNode,
     private readonly attached: Attached,
+    public roles: object,
   ) {}
 
-  static async attach(node: ServedNode): Promise<RawProcess> {
+  static async attach(node: ServedNode, roles: object = ALL_ROLES): Promise<RawProcess> {
     const answer = await callApi<Attached>(node.url, "Attach", { process: "raw" });
     if (!answer.ok) throw new Error(answer.message);
-    const process = new RawProcess(node, answer.value);
+    const process = new RawProcess(node, answer.value, roles);
     const renewing = process.#renewAll();
     atEnd(() => {
       process.#isOver = true;
@@ -51,9 +52,14 @@ class RawProcess {
     return process;
   }
 
+  /** The grants that the process uses, also those that it has lost. */
+  get used(): string[] {
+    return [...this.#inUse.keys()];
+  }
+
   /** The grants that the process has lost, and still uses. */
   get lost(): string[] {
-    return [...this.#inUse.keys()].filter((what) => !this.held.has(what));
+    return this.used.filter((what) => !this.held.has(what));
   }
 
   withholdConfirmations(): void {
@@ -133,7 +139,7 @@ interface Path {
 const PATHS: readonly Path[] = [
   {
     name: "a stop",
-    nextRoles: { leads: true, owns: true },
+    nextRoles: ALL_ROLES,
     begin: ({ node }) => node.process.child.kill("SIGTERM"),
   },
   {
@@ -147,7 +153,7 @@ const PATHS: readonly Path[] = [
   {
     name: "a standby",
     isLocal: true,
-    nextRoles: { leads: true, owns: true },
+    nextRoles: ALL_ROLES,
     begin: (first) => (first.roles = {}),
   },
 ];
@@ -155,18 +161,21 @@ const PATHS: readonly Path[] = [
 async function begin(store: StoreKind, program: readonly string[], path: Path) {
   const { first, startNode } = await startFirst(store, program);
   const tokens = first.held;
-  const next = await RawProcess.attach(path.isLocal ? first.node : await startNode());
-  next.roles = path.nextRoles;
+  const next = await RawProcess.attach(
+    path.isLocal ? first.node : await startNode(),
+    path.nextRoles,
+  );
   const begun = path.begin(first);
-  const leaderMoves = "leads" in path.nextRoles;
-  await until("the loss", () => (leaderMoves ? first.lost.includes("leader") : first.lost[0]));
-  return { first, next, tokens, begun };
+  // Shards also move without the path's cause, so the leadership is what counts if it moves.
+  const isMoving = (what: string): boolean => what === "leader" || !("leads" in path.nextRoles);
+  return { first, next, tokens, begun, isMoving };
 }
 
 for (const store of LONG ? [POSTGRES, SPANNER] : [SQLITE]) {
   store.describe(`grants on ${store.name}`, () => {
     test.each([...PATHS])("$name waits for the confirmation", async (path) => {
-      const { first, next, tokens, begun } = await begin(store, [BINARY], path);
+      const { first, next, tokens, begun, isMoving } = await begin(store, [BINARY], path);
+      await until("the loss", () => first.lost.some(isMoving));
       await Bun.sleep(HOLD_MS);
       const { lost } = first;
       expect([...next.held.keys()]).toEqual([]);
@@ -183,8 +192,11 @@ for (const store of LONG ? [POSTGRES, SPANNER] : [SQLITE]) {
     });
 
     test.each([...PATHS])("control: in $name an unprotected node does not wait", async (path) => {
-      const { first, next, begun } = await begin(store, [UNPROTECTED_BINARY], path);
-      await until("two processes use one grant", () => first.lost.some((it) => next.held.has(it)));
+      const { first, next, begun, isMoving } = await begin(store, [UNPROTECTED_BINARY], path);
+      // The first process may never see its loss, since an unprotected node can end between two renewals.
+      await until("two processes use one grant", () =>
+        first.used.some((what) => isMoving(what) && next.held.has(what)),
+      );
       await begun;
     });
 

@@ -23,6 +23,8 @@ const GRACE_MS = 500;
 const REPORT_AFTER_MS = 2_000;
 /** Milliseconds without a failure after which earlier failures no longer count. */
 const RECOVERED_MS = 5_000;
+/** Maximum milliseconds of a call that only serves a hint. */
+const HINT_TIMEOUT_MS = 3_000;
 
 export type { HedgerowClient };
 
@@ -41,13 +43,19 @@ interface Calls extends ServerChoice {
 }
 
 /**
+ * A command's work. `hints` is for calls that the command can do without. It tries each once, and briefly, since a proxy
+ * may never pass it on.
+ */
+type Work<T> = (client: FullClient, hints: FullClient) => Promise<T>;
+
+/**
  * Calls `use` with a client of the servers, and returns the result. By default the client's calls end by the timeout,
  * and at Ctrl-C. Errors name the fix.
  */
 export async function withClient<T>(
   context: CliContext,
   { timeout, once = false, ...choice }: Calls,
-  use: (client: FullClient) => Promise<T>,
+  use: Work<T>,
 ): Promise<T> {
   const { clock } = context.runtime;
   const deadline = clock.now() + timeout;
@@ -61,7 +69,8 @@ export async function withClient<T>(
     // Finds a server that responds, since a hanging server would use up the time of a call that must not be repeated.
     if (once || choice.server.length > 1) await client.status({}, settings(DEFAULT_TIMEOUT_MS));
     const only = { retries: 0, addresses: servers.url };
-    const calls = use(withSettings(once ? servers.client(only) : client, settings));
+    const hints = servers.hintClient(() => settings(HINT_TIMEOUT_MS));
+    const calls = use(withSettings(once ? servers.client(only) : client, settings), hints);
     return await calls.catch((error: unknown) => {
       // Other errors may name the time of something else, such as a call of the application's handler.
       const isLate = timeout < Infinity && HedgerowError.is(error, "timeout");
@@ -82,7 +91,7 @@ export async function withClient<T>(
 export async function withBulkClient<T>(
   context: CliContext,
   { timeout, ...choice }: Omit<Calls, "once">,
-  use: (client: FullClient) => Promise<T>,
+  use: Work<T>,
 ): Promise<T> {
   const settings = { timeoutMs: Math.min(timeout, MAX_STREAM_TIMEOUT_MS), signal: context.stop };
   await using servers = await OpenServers.open(context, choice);
@@ -92,7 +101,10 @@ export async function withBulkClient<T>(
       .status({}, { ...settings, timeoutMs: Math.min(timeout, DEFAULT_TIMEOUT_MS) });
     // Begins with the server that has responded.
     const addresses = [servers.url, ...servers.urls.filter((url) => url !== servers.url)];
-    return await use(withSettings(servers.client({ addresses, interceptors: [] }), () => settings));
+    const client = withSettings(servers.client({ addresses, interceptors: [] }), () => settings);
+    const timeoutMs = Math.min(timeout, HINT_TIMEOUT_MS);
+    const hints = servers.hintClient(() => ({ ...settings, timeoutMs }));
+    return await use(client, hints);
   } catch (error) {
     throw servers.explained(error);
   }
@@ -177,6 +189,14 @@ export class OpenServers implements AsyncDisposable {
       onRetry: (error) => this.noteRetry(error),
       ...this.options,
       ...options,
+    });
+  }
+
+  /** A client that retries nothing, and calls the server that was called last. */
+  hintClient(settings: () => CallOptions): FullClient {
+    return protocolClientOf(({ localName }) => (request: object) => {
+      const client = this.client({ retries: 0, addresses: this.url || this.urls });
+      return client[localName as "status"](request, settings());
     });
   }
 

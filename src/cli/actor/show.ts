@@ -26,8 +26,8 @@ export default command({
     const [{ state, alarms, owner, declared }, queued] = await withClient(
       context,
       config,
-      async (client) =>
-        [await client.getActor({ key }), await readFirstCalls(client, key)] as const,
+      async (client, hints) =>
+        [await client.getActor({ key }), await readFirstCalls(hints, key)] as const,
     );
     if (state === undefined && alarms.length === 0 && queued.calls.length === 0) {
       const problem = `${JSON.stringify(key)} has no state`;

@@ -8,8 +8,8 @@ export default command({
   operands: { PREFIX: "a state prefix that no node and no service declares any more" },
   flags: CLIENT_FLAGS,
   async run(context, config, [prefix = ""]) {
-    const pendingAlarms = await withClient(context, config, async (client) => {
-      const count = await countPendingAlarms(client, prefix);
+    const pendingAlarms = await withClient(context, config, async (client, hints) => {
+      const count = await countPendingAlarms(hints, prefix);
       await client.removeStatePrefix({ prefix });
       return count;
     });
@@ -20,14 +20,13 @@ export default command({
   },
 });
 
-/** null if no leader has an exact count. The removal needs no leader. */
+/** null without an exact count from a leader. The removal needs no leader. */
 async function countPendingAlarms(client: HedgerowClient, prefix: string): Promise<number | null> {
   try {
     const { prefixes, partial } = await client.alarmCounts({});
     return partial ? null : (prefixes.find((each) => each.prefix === prefix)?.pending ?? null);
   } catch (error) {
-    if (HedgerowError.is(error, "not_supported", "no_leader", "unavailable", "timeout"))
-      return null;
-    throw error;
+    if (!HedgerowError.is(error) || error.code === "canceled") throw error;
+    return null;
   }
 }

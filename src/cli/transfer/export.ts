@@ -59,7 +59,7 @@ export default command({
 
     // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
-      const header = await withBulkClient(context, config, async (client) => {
+      const header = await withBulkClient(context, config, async (client, hints) => {
         const now = await readClusterClock(client, context.runtime.clock);
         const time = now();
         const read = { context, client, timeoutMs: config.timeout };
@@ -69,7 +69,7 @@ export default command({
           isPrefixOfKey ||= mayBePrefix && entries.some(({ key }) => key.startsWith(file));
           progress.update("read", spool.count);
         }
-        const warning = await inboxWarning(client, config.prefix);
+        const warning = await inboxWarning(hints, config.prefix);
         if (warning !== null) await progress.remark(warning);
         return exportHeader(time, await readExportedPrefixes(client, config.prefix));
       }).catch(explainReadError);

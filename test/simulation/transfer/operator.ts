@@ -53,7 +53,9 @@ export class Operator {
       const node = this.#prng.pick(story.cluster.nodes);
       if (!isUp(node) || !node.core.running) continue;
       const client = this.#clientOf({ ...node });
-      using _ = spyOn(clients, "withBulkClient").mockImplementation((_, __, use) => use(client));
+      using _ = spyOn(clients, "withBulkClient").mockImplementation((_, __, use) =>
+        use(client, client),
+      );
       const { context, written } = cliKit([]);
       const simulated = {
         ...context,

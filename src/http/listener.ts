@@ -38,6 +38,7 @@ const STOP_GRACE_MS = 3_000;
  * delay the stop of a program that blocks each tick of its event loop.
  */
 const CLOSE_NOTICE_STEPS = 4;
+const PROBE_PATHS = ["/livez", "/readyz", "/servingz"];
 
 /** The HTTP listener. While the node starts, calls wait for a moment, and probes get a response. */
 export class HttpListener {
@@ -67,8 +68,9 @@ export class HttpListener {
         maxUnsentBytes: MAX_SOCKET_BYTES,
         logger,
         fetch: (request, server) => {
-          const reply =
-            this.#startup.served?.fetch(request, server) ?? this.#fetchEarly(request, server);
+          const reply = lacksHost(request)
+            ? this.#fetchWithoutHost(request, server)
+            : this.#fetch(request, server);
           return reply instanceof Response ? this.#withNotice(reply) : reply.then(this.#withNotice);
         },
       });
@@ -135,6 +137,20 @@ export class HttpListener {
     return response;
   };
 
+  #fetch(request: Request, server: Server): Response | Promise<Response> {
+    return this.#startup.served?.fetch(request, server) ?? this.#fetchEarly(request, server);
+  }
+
+  /** Serves the probes, which a balancer such as HAProxy sends in HTTP/1.0. All other routes check the host's name. */
+  #fetchWithoutHost(request: Request, server: Server): Response | Promise<Response> {
+    const { method, headers, signal } = request;
+    const url = `http://localhost${request.url}`;
+    if (PROBE_PATHS.includes(pathOfUrl(url)))
+      return this.#fetch(new Request(url, { method, headers, signal }), server);
+    const fix = `send one, or call one of the probes ${PROBE_PATHS.join(" ")}`;
+    return line(400, `the request has no Host header: ${fix}`);
+  }
+
   async #fetchEarly(request: Request, server: Server): Promise<Response> {
     const path = pathOfUrl(request.url);
     if (path === "/livez") return line(200, "ok");
@@ -145,6 +161,11 @@ export class HttpListener {
     const { refuse } = await import("./error-responses.ts"); // a large module that is rarely needed before the start
     return refuse(request, served);
   }
+}
+
+/** Without a host, Bun gives only the path as the URL. */
+function lacksHost(request: Request): boolean {
+  return request.url.startsWith("/") && !request.headers.has("host");
 }
 
 /** Milliseconds that a call waits for a starting node. */

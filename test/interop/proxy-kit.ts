@@ -1,4 +1,5 @@
 // Real proxies in front of real nodes, configured as in docs/reference/protocol.md. This file imports nothing from src.
+import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -23,6 +24,8 @@ export interface Backends {
   readonly balancesConnections?: boolean;
   /** Whether HAProxy makes no health checks of the HTTP listeners, and uses each only after `setReady`. */
   readonly awaitsReadiness?: boolean;
+  /** The path of HAProxy's health checks. Default: it only connects. */
+  readonly healthPath?: string;
 }
 
 interface Ports {
@@ -85,7 +88,11 @@ const haproxy: Program = {
   stop: "SIGTERM",
   drain: "SIGUSR1",
   command: (file) => ["haproxy", "-f", file],
-  config: ({ http, grpc, idleS = 50, balancesConnections, awaitsReadiness }, ports, folder) => `
+  config: (
+    { http, grpc, idleS = 50, balancesConnections, awaitsReadiness, healthPath },
+    ports,
+    folder,
+  ) => `
 global
   stats socket ${folder}/admin.sock level admin
   hard-stop-after 2s
@@ -97,6 +104,7 @@ defaults
 listen hedgerow
   bind 127.0.0.1:${ports.http}
   mode ${balancesConnections ? "tcp" : "http"}
+  ${healthPath === undefined ? "" : `option httpchk GET ${healthPath}`}
 ${lines(http, (each, i) => `  server http${i} ${each} ${awaitsReadiness ? "disabled" : "check"}`)}
 listen hedgerow-grpc
   bind 127.0.0.1:${ports.grpc} proto h2
@@ -277,10 +285,26 @@ export class RealProxy implements AsyncDisposable {
 
   /** Makes HAProxy use the HTTP listener with this index, or avoid it. Open connections stay. */
   async setReady(index: number, isReady: boolean): Promise<void> {
-    const socket = connect(join(this.folder, "admin.sock"));
-    socket.write(`set server hedgerow/http${index} state ${isReady ? "ready" : "maint"}\n`);
-    const response = (await text(socket)).trim();
+    const state = isReady ? "ready" : "maint";
+    const response = await this.#command(`set server hedgerow/http${index} state ${state}`);
     if (response !== "") throw new Error(`haproxy has refused the change: ${response}`);
+  }
+
+  /** The HTTP status of HAProxy's last check of the listener with this index; "" before the first. */
+  async checkedStatus(index: number): Promise<string> {
+    const [names = [], ...rows] = (await this.#command("show stat"))
+      .split("\n")
+      .map((row) => row.split(","));
+    const row = rows.find(([, server]) => server === `http${index}`);
+    return row?.[names.indexOf("check_code")] ?? "";
+  }
+
+  async #command(line: string): Promise<string> {
+    const path = join(this.folder, "admin.sock");
+    await until("HAProxy has opened its socket for commands", () => existsSync(path));
+    const socket = connect(path);
+    socket.write(`${line}\n`);
+    return (await text(socket)).trim();
   }
 
   /** Restarts the proxy at once, which breaks all its connections. */

@@ -44,7 +44,7 @@ export class ControlServer implements Disposable {
    * Runs the action in a body such as `node=2&action=kill`. Responds with the cluster's state, also to an empty body.
    */
   async #fetch(request: Request): Promise<Response> {
-    if (new URL(request.url).pathname !== this.#path) return new Response(null, { status: 404 });
+    if (URL.parse(request.url)?.pathname !== this.#path) return new Response(null, { status: 404 });
     const form = new URLSearchParams(await request.text());
     const { node: number, action = "" } = Object.fromEntries(form);
     const node = this.cluster.nodes.find(({ planned }) => `${planned.number}` === number);

@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { HedgerowError } from "../../../src/errors.ts";
 import { HttpListener } from "../../../src/http/listener.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
@@ -28,6 +30,26 @@ test("until the node has started, the listener is alive but not ready", async ()
   expect(await (await fetch(url)).text()).toBe("served");
   await listener.stop();
   expect(await fetch(url).catch((error: Error) => error)).toBeInstanceOf(Error);
+});
+
+test("without a Host header the probes respond, before and after the start, and other paths name the header", async () => {
+  const listener = listen();
+  const get = (target: string): Promise<string> => {
+    const socket = connect(Number(new URL(listener.url).port), listener.host);
+    socket.write(`GET ${target} HTTP/1.0\r\n\r\n`);
+    return text(socket);
+  };
+  const refused = /^HTTP\/1.1 400 .*no Host header: /s;
+  expect(await get("/livez")).toMatch(/^HTTP\/1.1 200 /);
+  for (const path of ["/readyz", "/servingz"])
+    expect(await get(path)).toMatch(/^HTTP\/1.1 503 .*the node is starting/s);
+  expect(await get("/metrics")).toMatch(refused);
+  listener.serve({ fetch: ({ url }) => new Response(new URL(url).pathname), stop() {} });
+  for (const path of ["/livez", "/readyz", "/servingz"])
+    expect(await get(`${path}?from=http://balancer/`)).toEndWith(`\r\n\r\n${path}`);
+  for (const target of ["/", "/put", "/readyz/../get", "//readyz", "http://localhost/get"])
+    expect(await get(target), target).toMatch(refused);
+  await listener.stop();
 });
 
 test("the error for a busy port is one line with the flag and the fix", async () => {

@@ -13,7 +13,7 @@ import { installPythonClient } from "../kit/python.ts";
 import { BINARY } from "../process/processes.ts";
 import { UV } from "../repo/package/installers.ts";
 
-const INSTALLERS = [UV, "pipx==1.18.4"];
+const INSTALLERS = [UV, "pipx==1.22.0"];
 
 const USES_NODE = `
 import hedgerow.testing

@@ -9,14 +9,14 @@ import { TEST_TIMEOUT_FLAGS } from "../../../scripts/runner/part.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { BINARY } from "../../process/processes.ts";
 import { ROOT } from "../docs/manual.ts";
-import { type Installer, installInstallers, npm, PNPM, yarn } from "./installers.ts";
+import { type Installer, installInstallers, npm, pnpm, yarn } from "./installers.ts";
 import { CLIENT_LIMITS, packClient, Project, TIMEOUT_MS } from "./package-kit.ts";
 
 const NODES = process.env.TEST_NODES?.split(":") ?? [Bun.which("node") ?? "node"];
 /** Each installer, with the arguments for which `find` prints one line for each installed package. */
 const INSTALLERS: [name: string, Installer, find: string[]][] = [
   ["npm", npm(), ["-regex", ".*/node_modules/\\(@[^/]+/\\)?[^/]+/package.json"]],
-  ["pnpm", PNPM, ["-regex", "./node_modules/.pnpm/[^/]+/node_modules"]],
+  ["pnpm", pnpm(), ["-regex", "./node_modules/.pnpm/[^/]+/node_modules"]],
   ["Yarn 4 with Plug'n'Play", yarn("pnp"), ["-name", "*.zip"]],
 ];
 /** Selects the tests of test/repo/docs that run a guide's program on Node. */

@@ -2,11 +2,12 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { version } from "../../../package.json";
 import { barePath } from "../../kit/bare-path.ts";
 import { ROOT } from "../docs/manual.ts";
-import { type Installer, installInstallers, npm, PNPM, yarn } from "./installers.ts";
+import { blockWith } from "../docs/shell.ts";
+import { type Installer, installInstallers, npm, pnpm, yarn } from "./installers.ts";
 import { pack, packClient, Project, TIMEOUT_MS } from "./package-kit.ts";
 
 /** Takes a node from the first on the PATH, and one from the full package. The dashboard reads the package's files. */
@@ -38,7 +39,7 @@ afterAll(() => rm(tools, { recursive: true, force: true }), TIMEOUT_MS);
 test.each<[string, Installer]>([
   ["Yarn 4 with Plug'n'Play", yarn("pnp")],
   ["Yarn 4 with node_modules", yarn("node-modules")],
-  ["pnpm", PNPM],
+  ["pnpm", pnpm("--allow-build=protobufjs")],
   ["npm without scripts and optional packages", npm("--ignore-scripts", "--omit=optional")],
 ])(
   "under %s, without Bun, the command and a node for tests run",
@@ -70,6 +71,26 @@ test.each<[string, Installer]>([
       await project.write(name, `${line}${PROGRAM}\nmain(startNode);`);
       expect(await run(...exec, "node", name)).toStartWith("hello 200\nhello 200\n");
     }
+  },
+  TIMEOUT_MS,
+);
+
+test.each(["pnpm", "yarn", "bun"])(
+  "the manual's line for %s installs the command, and a later install succeeds",
+  async (installer) => {
+    const project = await Project.create();
+    const block = blockWith("clients/node/README.md", "pnpm add", {
+      "hedgerow@file:PATH": packages[0] as string,
+    });
+    const add = block.split("\n").find((line) => line.startsWith(installer));
+    const script = `${add}; rm -rf node_modules; ${installer} install; ${installer} hedgerow --version`;
+    const { code, said } = await project.try(["sh", "-ec", script], {
+      ...yarn("pnp").env,
+      PATH: [commands, dirname(process.execPath), process.env.PATH].join(delimiter),
+      XDG_CACHE_HOME: join(tools, "cache"),
+    });
+    expect(code, said).toBe(0);
+    expect(said.split("\n")).toContain(version);
   },
   TIMEOUT_MS,
 );

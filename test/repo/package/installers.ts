@@ -2,10 +2,11 @@
 import { join } from "node:path";
 import { $ } from "bun";
 
-const PACKAGES = ["@yarnpkg/cli-dist@4.19.0", "pnpm@10.34.10"];
+/** Raise these versions, and that of `UV`, when an installer has a new release. */
+const PACKAGES = ["@yarnpkg/cli-dist@4.19.0", "pnpm@12.31.0"];
 
 /** As pip installs it. */
-export const UV = "uv==0.13.8";
+export const UV = "uv==0.14.0";
 
 export interface Installer {
   readonly add: readonly string[];
@@ -22,7 +23,9 @@ export function yarn(linker: "pnp" | "node-modules"): Installer {
   };
 }
 
-export const PNPM: Installer = { add: ["pnpm", "add", "--prefer-offline"], exec: ["pnpm", "exec"] };
+export function pnpm(...flags: string[]): Installer {
+  return { add: ["pnpm", "add", "--prefer-offline", ...flags], exec: ["pnpm", "exec"] };
+}
 
 export function npm(...flags: string[]): Installer {
   return {
@@ -34,6 +37,7 @@ export function npm(...flags: string[]): Installer {
 /** Installs Yarn and pnpm into an empty folder. Returns the folder of their commands. */
 export async function installInstallers(folder: string): Promise<string> {
   await Bun.write(join(folder, "package.json"), "{}");
-  await $`${process.execPath} add --prefer-offline ${PACKAGES}`.cwd(folder).quiet();
+  // pnpm's own script puts its binary in place.
+  await $`${process.execPath} add --prefer-offline --trust ${PACKAGES}`.cwd(folder).quiet();
   return join(folder, "node_modules/.bin");
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { LONG } from "../kit/long.ts";
 import { untilConclusive } from "../kit/real-time.ts";
-import { RELEASE_FAB46E51 } from "../kit/released.ts";
+import { type Release, RELEASE_30618175, RELEASE_FAB46E51 } from "../kit/released.ts";
 import { seeds } from "../kit/seeds.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
@@ -59,13 +59,15 @@ async function runFaults(scene: InboxScene, load: InboxLoad): Promise<void> {
   for (const [name, fault] of ofDatabase) await run(name, fault);
 }
 
-/** A pod of 0.9.0: its node, and service.mjs with its client. */
-async function olderPod(): Promise<Required<Pick<PodOptions, "binary" | "command">>> {
+/** A pod of an older release: its node, and service.mjs with its client. */
+async function olderPod(
+  release: Release,
+): Promise<Required<Pick<PodOptions, "binary" | "command">>> {
   const folder = await temporaryFolder();
-  await RELEASE_FAB46E51.extract(folder, "clients/node");
+  await release.extract(folder, "clients/node");
   const service = join(folder, "service.mjs");
   await Bun.write(service, Bun.file(SERVICE_FILE));
-  return { binary: await RELEASE_FAB46E51.binary(), command: ["node", service] };
+  return { binary: await release.binary(), command: ["node", service] };
 }
 
 /** Replaces one pod after another. The leader goes last, so it commits for owners of the other release. */
@@ -117,11 +119,28 @@ POSTGRES.describe(
       );
     }
 
+    test(
+      "through a rollout from 0.10.0 on that release's inbox, and a rollback",
+      async () => {
+        const older = await olderPod(RELEASE_30618175);
+        const scene = await InboxScene.start({ creator: older.binary, inboxCreator: older.binary });
+        await Promise.all(Array.from({ length: LONG ? 3 : 2 }, () => scene.addPod(older)));
+        {
+          await using load = new InboxLoad(scene.team, new Prng(SEED));
+          await rollOut(scene, load, {});
+          if (LONG) await runFaults(scene, load);
+          await rollOut(scene, load, older);
+        }
+        await expectPromiseKept(scene);
+      },
+      TIMEOUT_MS,
+    );
+
     if (!LONG) return;
     test(
       "through a rollout from 0.9.0, a rollback, and a second rollout",
       async () => {
-        const older = await olderPod();
+        const older = await olderPod(RELEASE_FAB46E51);
         const scene = await InboxScene.start({ creator: older.binary });
         await Promise.all([older, older, older].map((pod) => scene.addPod(pod)));
         {

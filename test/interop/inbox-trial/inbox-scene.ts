@@ -56,11 +56,15 @@ export class InboxScene {
     atEnd(() => this.group[Symbol.asyncDispose]());
   }
 
-  /** Starts no pod. With `isPooled`, nodes and team connect through PgBouncer. The binary `creator` creates the nodes' tables. */
+  /**
+   * Starts no pod. With `isPooled`, nodes and team connect through PgBouncer. The binary `creator` creates the nodes' tables,
+   * and `inboxCreator` the inbox.
+   */
   static async start({
     lease = "3s",
     isPooled = false,
     creator = BINARY,
+    inboxCreator = BINARY,
   } = {}): Promise<InboxScene> {
     const postgres = await PostgresServer.start();
     atEnd(() => postgres[Symbol.asyncDispose]());
@@ -70,7 +74,9 @@ export class InboxScene {
     const { url, host } = pooler ?? postgres;
     const store = ["--store", `${url}?schema=hedgerow`];
     await postgres.sql(await $`${creator} schema print ${store}`.text());
-    await postgres.sql(await $`${BINARY} schema inbox ${PREFIX} ${INBOX_FUNCTION} ${store}`.text());
+    await postgres.sql(
+      await $`${inboxCreator} schema inbox ${PREFIX} ${INBOX_FUNCTION} ${store}`.text(),
+    );
     await postgres.sql(TEAM_SETUP);
     const flags = [...FLAGS, ...store, "--lease", lease];
     return new InboxScene(postgres, new TeamDatabase(host), await temporaryFolder(), flags);

@@ -9,6 +9,7 @@ import {
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,
   RELEASE_FAB46E51,
+  RELEASE_30618175,
   type Release,
 } from "../../kit/released.ts";
 
@@ -68,6 +69,7 @@ export function releasedPrograms(): Record<string, string> {
     ...programsOf(RELEASE_32E72245, 14),
     ...programsOf(RELEASE_0BEBC475, 15),
     ...programsOf(RELEASE_FAB46E51, 19),
+    ...programsOf(RELEASE_30618175, 20),
     "vitest.d.ts": 'declare module "vitest" { export * from "bun:test"; }',
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
     ...substitutionOf(RELEASE_104A0BD9, "errors.d.ts", {
@@ -85,6 +87,7 @@ export function releasedPrograms(): Record<string, string> {
     }),
     ...packageSubstitutionOf(RELEASE_0BEBC475),
     ...packageSubstitutionOf(RELEASE_FAB46E51),
+    ...packageSubstitutionOf(RELEASE_30618175),
   };
 }
 

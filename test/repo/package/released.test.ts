@@ -14,6 +14,7 @@ import {
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,
   RELEASE_FAB46E51,
+  RELEASE_30618175,
   RELEASES_TO_RUN,
   type Release,
 } from "../../kit/released.ts";
@@ -33,6 +34,7 @@ const TOURS: readonly (readonly [release: Release, page: string, line: string])[
   [RELEASE_32E72245, "examples/library/tour.ts", "one of three permits: exports"],
   [RELEASE_0BEBC475, "examples/library/tour.ts", "one of three permits: exports"],
   [RELEASE_FAB46E51, "examples/library/tour.ts", "one of three permits: exports"],
+  [RELEASE_30618175, "examples/library/tour.ts", "one of three permits: exports"],
 ];
 
 /** Output of a program or of a page's first example, with ADDRESS and TIME instead of addresses and times. */

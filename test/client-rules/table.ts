@@ -10,6 +10,7 @@ import { DROPPED_ROUTES } from "./cases/dropped-routes.ts";
 import { EXPIRING_IDS } from "./cases/expiring-ids.ts";
 import { FEEDS } from "./cases/feeds.ts";
 import { FENCES } from "./cases/fences.ts";
+import { GROUPED_LEASES } from "./cases/grouped-leases.ts";
 import { HANDLERS } from "./cases/handlers.ts";
 import { singly } from "./cases/items.ts";
 import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
@@ -73,6 +74,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   publishing: PUBLISHING,
   "shared requests": SHARED_REQUESTS,
   "groups of renewals": RENEWAL_GROUPS,
+  "leases in groups": GROUPED_LEASES,
   "sharing after delays": SHARING_AFTER_DELAYS,
   "locks and permits": LOCKS_AND_PERMITS,
   "tries for permits": PERMIT_TRIES,

@@ -1,3 +1,4 @@
+import { LONG } from "../../kit/long.ts";
 import type { ClientLink, SentRequest } from "./client-link.ts";
 import { CutStory, type Setting } from "./cut-story.ts";
 import { FAULTS, type Fault } from "./faults.ts";
@@ -44,6 +45,9 @@ export function* runCuts(
     yield uncut;
     const fitting = faults.filter(({ retriesAt }) => isRetriedAt(retriesAt, workload, setting));
     for (const [step, what] of uncut.steps.entries()) {
+      // A group has an equal step for each claim, and its work is long. The short form cuts only the first and the last.
+      const isRepeated = uncut.steps[step - 1] === what && uncut.steps[step + 1] === what;
+      if (isRepeated && workload.outlastsLease && !LONG) continue;
       for (const fault of fitting.filter((each) => fitsStep(each, workload, what))) {
         const node = hasOneAddress ? "the same node" : "another node";
         const name = `step ${step} (${what}): ${fault.name}; the retry goes to ${node}`;

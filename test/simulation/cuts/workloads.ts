@@ -13,7 +13,7 @@ import type { Fault } from "./faults.ts";
 const WORK_MS = 1_500;
 /** Milliseconds of work that outlasts a lease with its takeover. A rival would begin beside it after renewals without effect. */
 const LONG_WORK_MS = { claim: 8_000, attempt: 12_000 };
-/** Milliseconds after a claim's end in which its group sends another request. */
+/** Milliseconds within which each claim or group sends its next renewal. */
 const NEXT_RENEWAL_MS = 1_000;
 const LOCK_LEASE_MS = 4_000;
 /** Milliseconds before its time at which the caller declares the schedule. */
@@ -94,6 +94,7 @@ function groupWorkload(
   const start = (story: CutStory): StartedWorkload => {
     const caller = story.connect("caller", story.callersNodes, true);
     const others = Array.from({ length: 17 }, (_, i) => story.value(take(caller, `other-${i}`)));
+    story.pass(NEXT_RENEWAL_MS); // the first 16 join the group after a renewal of their own
     let open = 2;
     const errors: string[] = [];
     const run = async (client: Client, workMs: number): Promise<void> => {

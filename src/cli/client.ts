@@ -1,9 +1,17 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { CallOptions, Interceptor } from "@connectrpc/connect";
-import { createClient, type HedgerowClient, type ProtocolClient } from "../client/client.ts";
+import {
+  clientOf,
+  createClient,
+  type HedgerowClient,
+  type ProtocolClient,
+} from "../client/client.ts";
 import { type FullClient, protocolClientOf } from "../client/protocol-client.ts";
 import { FetchFailure, isBareTimeout } from "../client/transport/connection.ts";
-import type { ClientOptions } from "../client/client-options.ts";
+import { checkClientOptions, type ClientOptions } from "../client/client-options.ts";
+import { Renewer } from "../client/lease/renewer.ts";
+import { Calls as ClientCalls } from "../client/transport/calls.ts";
+import { RequestChecker } from "../client/transport/request-checker.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { StatusRequestSchema, StatusResponse } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { openTracer } from "../node/tracing.ts";
@@ -12,6 +20,7 @@ import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
+import { webRuntime } from "../runtime/web.ts";
 import type { CliContext } from "./context.ts";
 import { retryLine } from "./exit.ts";
 import { findToken, type TokenChoice } from "./find-token.ts";
@@ -180,6 +189,14 @@ export class OpenServers implements AsyncDisposable {
     const options = { token, tls, interceptors };
     const servers = new OpenServers(context, server, options, opened.move());
     return servers;
+  }
+
+  /** The client for the renewals and releases of claims, and its renewer. It reports no retry, since a command owns the output by then. */
+  holdingClient(): { holding: HedgerowClient; renewer: Renewer } {
+    const options = checkClientOptions({ addresses: this.urls, graceMs: 0, ...this.options });
+    const calls = new ClientCalls(options, webRuntime());
+    const holding = clientOf(calls, calls.runtime.clock, new RequestChecker(null));
+    return { holding, renewer: new Renewer(this.context.runtime.clock, calls.addresses) };
   }
 
   client(options: Partial<ClientOptions> = {}): ProtocolClient {

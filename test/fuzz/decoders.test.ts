@@ -33,7 +33,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/output.ts": "cli-replies.test.ts",
   "cli/transfer/": "import-files.test.ts",
   "client/attach/result-shortcut.ts": CHECKED_ADDRESS,
-  "client/claims/claim-groups.ts": "renewal-responses.test.ts",
+  "client/claims/claim-renewals.ts": "renewal-responses.test.ts",
   "client/client-options.ts": CHECKED_ADDRESS,
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",
   "client/transport/connection.ts": "client-answers.test.ts",

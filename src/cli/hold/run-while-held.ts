@@ -96,8 +96,7 @@ function claimClients({ runtime }: CliContext, servers: OpenServers): ClaimClien
   return {
     runtime,
     acquiring: servers.client({ retries: servers.urls.length - 1 }),
-    // The command owns the output by then. Only a lost claim is reported.
-    holding: servers.client({ graceMs: 0, onRetry: () => {} }),
+    ...servers.holdingClient(),
     lastNode: () => servers.client({ addresses: servers.url, graceMs: 0 }),
     onRetry: (error) => servers.noteRetry(error),
   };

@@ -71,7 +71,7 @@ export default command({
       clock: context.runtime.clock,
       random: context.runtime.random,
       client: servers.client(),
-      holding: servers.client({ graceMs: 0 }),
+      ...servers.holdingClient(),
       rules: definition,
       cron: definition.timetable.cron,
       timeZone: definition.timetable.timeZone,

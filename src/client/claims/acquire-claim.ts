@@ -4,13 +4,10 @@ import { type ClaimCalls, type ClaimClients, RESPONSE_MS } from "./claim-calls.t
 import { ClientClaim, type ClientClaimOptions } from "../lease/client-claim.ts";
 import { GrantWait, type GrantWaitOptions } from "./grant-wait.ts";
 
-export interface AcquireClaimOptions extends GrantWaitOptions {
-  /** Names the claim in errors, as in `lock "orders"`. */
-  readonly what: string;
+export interface AcquireClaimOptions
+  extends GrantWaitOptions, Pick<ClientClaimOptions, "what" | "onBlocked"> {
   /** Called with the reason if a grant was lost before it was confirmed, and the wait continues. */
   readonly onGrantLost?: (error: HedgerowError) => void;
-  readonly onBlocked?: ClientClaimOptions["onBlocked"];
-  readonly isOneOfMany?: ClientClaimOptions["isOneOfMany"];
 }
 
 /** Milliseconds until the next request after a grant that no node has confirmed. It only prevents a busy loop. */
@@ -26,7 +23,7 @@ export async function acquireClaim(
   options: AcquireClaimOptions,
 ): Promise<ClientClaim> {
   const { clock } = clients.runtime;
-  const { what, signal, onUnreleased, onBlocked, isOneOfMany } = options;
+  const { what, signal, onUnreleased } = options;
   const since = clock.now();
   for (;;) {
     const grant = await new GrantWait(clients, calls, options, since).granted();
@@ -35,11 +32,7 @@ export async function acquireClaim(
       throw canceledError(what);
     }
     try {
-      const claim = await ClientClaim.confirm(
-        { clock, what, onUnreleased, onBlocked, isOneOfMany },
-        grant,
-        signal,
-      );
+      const claim = await ClientClaim.confirm(clients.renewer, options, grant, signal);
       if (!signal.aborted) return claim;
       await claim.release();
       throw canceledError(what);

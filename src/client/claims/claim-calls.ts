@@ -9,9 +9,10 @@ import type {
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import type { BatchableCallOptions } from "../transport/sharing/call-kinds.ts";
+import type { SharedRenewals } from "../lease/claim-lease.ts";
 import type { GrantResponse } from "../lease/client-claim.ts";
-import type { JoinedGroup, NewMember } from "../lease/renewal-groups.ts";
-import type { ClaimRenewal } from "./claim-groups.ts";
+import type { Renewer } from "../lease/renewer.ts";
+import type { ClaimRenewal } from "./claim-renewals.ts";
 import type { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Request for a lock or permit. */
@@ -33,6 +34,8 @@ export interface ClaimId {
 
 /** The calls for a kind of claim: a lock or a permit. */
 export interface ClaimCalls {
+  /** Claims of one kind can share a renewal. A response has one lease, and permits wait for a leader while locks do not. */
+  readonly kind: string;
   /** Whether the `hold` outlasts a node's refusal, as a lock's does. Default false: the next request gets a new one. */
   readonly keepsHold?: boolean;
   acquire(
@@ -42,7 +45,7 @@ export interface ClaimCalls {
   ): Promise<GrantResponse>;
   /** Returns the duration of the claim, counted from when the call was sent. */
   renew(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<Duration | undefined>;
-  /** Names the claim in the renewals of its group. */
+  /** Names the claim in a shared renewal. */
   renewalOf(claim: ClaimId): ClaimRenewal;
   release(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<unknown>;
   /** Releases a grant whose response may be lost. A lock has no such call, since only its token releases it. */
@@ -61,6 +64,7 @@ export interface ClaimCalls {
 export function lockCalls(lock: { name: string; leaseMs: number; label: string }): ClaimCalls {
   const { name, leaseMs, label } = lock;
   return {
+    kind: `lock for ${leaseMs} ms`,
     keepsHold: true,
     async acquire(client, { hold, wait, waited, waitId }, call) {
       const request = { name, leaseMs, label, wait, waited, waitId, acquisitionId: hold };
@@ -69,7 +73,7 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
     },
     renew: async (client, { id }, call) =>
       (await client.acquireLock({ name, leaseMs, label, token: id }, asRenewal(call))).lease,
-    renewalOf: ({ id }) => ({ locks: [{ name, leaseMs, token: id }] }),
+    renewalOf: ({ id }) => ({ request: { locks: [{ name, leaseMs, token: id }] } }),
     release: (client, { id }, call) => client.releaseLock({ name, token: id }, call),
     async *open(client, request, call) {
       for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
@@ -87,6 +91,7 @@ export function permitCalls(
   /** Whether a request was sent to a node that knows holds. Another would release any permit of the owner. */
   let hasAsked = false;
   return {
+    kind: "permit",
     async acquire(client, request, call) {
       if (permit.owner !== "" && (await releases.isOldestRelease(client, call)))
         throw new HedgerowError("not_supported", "the node does not know holds");
@@ -97,7 +102,7 @@ export function permitCalls(
     renew: async (client, { id, hold }, call) =>
       (await client.acquireSemaphore({ name, limit, hold, owner: id, wait: {} }, asRenewal(call)))
         .lease,
-    renewalOf: ({ id, hold }) => ({ permits: [{ name, owner: id, hold }] }),
+    renewalOf: ({ id, hold }) => ({ request: { permits: [{ name, owner: id, hold }] } }),
     release: (client, { id, hold }, call) =>
       client.releaseSemaphore({ name, owner: id, hold }, call),
     async releaseUnknown(client, hold, call) {
@@ -128,8 +133,9 @@ export interface ClaimClients {
   readonly acquiring: HedgerowClient;
   /** For renewals and releases. Its calls must not outlast their timeout. */
   readonly holding: HedgerowClient;
-  /** Returns null if the claim must renew itself for now. Default: it always does. */
-  readonly joinGroup?: (joining: NewMember, renewal: ClaimRenewal) => JoinedGroup | null;
+  readonly renewer: Renewer;
+  /** Default: each claim makes its own calls. */
+  readonly sharedRenewals?: SharedRenewals<ClaimRenewal> | undefined;
   /** Returns a client like `holding` for only the node that `acquiring` has called last. */
   lastNode(): HedgerowClient;
   /** Called before an acquisition is repeated after a failure. */

@@ -23,23 +23,16 @@ import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./cl
 import type { ClientClaim } from "../lease/client-claim.ts";
 import { rejectAfterTick } from "../../runtime/reject-after-tick.ts";
 import { acquireClaim } from "./acquire-claim.ts";
-import type { ClaimGroups } from "./claim-groups.ts";
 import { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Milliseconds for which a wait outlasts its timeout, since the node's response may be on its way. */
 const DEADLINE_GRACE_MS = 250;
 /** Minimum milliseconds for a node to respond. So even a very short wait gets a free lock. */
 const MIN_RESPONSE_MS = 1_000;
-/** Above this number of claims, they are renewed in groups. */
-const MAX_UNGROUPED = 16;
-/** Above this number of claims, a slow renewal outside a group is not repeated before its timeout. That would slow a busy client or node. */
-const MANY_CLAIMS = 256;
 
 export interface ClientClaimsOptions extends ClaimClients {
   /** For acquisitions that do not wait. It repeats a call until its timeout. */
   readonly trying: HedgerowClient;
-  /** null if the client shares no requests. */
-  readonly groups: ClaimGroups | null;
   /** Default timeout of a call. */
   readonly timeoutMs: number;
   /** Returns a name for the owner of a permit, another at each call. */
@@ -71,17 +64,10 @@ export class ClientClaims {
   /** Default owner of the permits of `acquire` and `tryAcquire`. */
   readonly #owner: string;
   readonly #releases: OlderReleaseCheck;
-  readonly #clients: ClaimClients;
 
   constructor(private readonly options: ClientClaimsOptions) {
     this.#owner = options.newOwner();
     this.#releases = new OlderReleaseCheck(options.runtime.clock);
-    const { groups } = options;
-    this.#clients = {
-      ...options,
-      joinGroup: (joining, renewal) =>
-        groups !== null && this.#held.size > MAX_UNGROUPED ? groups.join(joining, renewal) : null,
-    };
   }
 
   /** Throws `invalid_argument` or `too_large`. */
@@ -191,7 +177,7 @@ export class ClientClaims {
     };
     using operation = new Operation(runtime.clock, what, limits, timeoutMs, this.#stopped.signal);
     operation.check();
-    const clients = { ...this.#clients, acquiring: trying };
+    const clients = { ...this.options, acquiring: trying };
     const { signal } = operation;
     const acquisition = acquireClaim(clients, calls, {
       ...this.#claimOptions(what),
@@ -214,7 +200,7 @@ export class ClientClaims {
     const { signal } = request;
     try {
       const mutex = await this.#queues.take(queue, operation);
-      const acquisition = acquireClaim(this.#clients, calls, {
+      const acquisition = acquireClaim(this.options, calls, {
         waitMs: Math.max(1, operation.remainingMs()),
         waitedMs: clock.now() - since,
         connectTimeoutMs: this.options.timeoutMs,
@@ -237,8 +223,6 @@ export class ClientClaims {
     }
   }
 
-  readonly #hasManyClaims = (): boolean => this.#held.size > MANY_CLAIMS;
-
   #claimOptions(what: string) {
     const message = `${what} was not released: it is free when its lease expires`;
     const onUnreleased = (error: unknown) => this.options.logger.warn(message, errorFields(error));
@@ -247,7 +231,7 @@ export class ClientClaims {
       const fields = { claim: what, blockedMs: Math.round(blockedMs) };
       this.options.warner.warn("blocked", `${problem}: ${BLOCKED_FIX}`, fields);
     };
-    return { what, onUnreleased, onBlocked, isOneOfMany: this.#hasManyClaims };
+    return { what, onUnreleased, onBlocked };
   }
 }
 

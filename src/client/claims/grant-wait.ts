@@ -208,7 +208,7 @@ function isRefusal(error: HedgerowError): boolean {
 
 /** Makes one call for the claim. A cancellation loses no grant that is on its way. */
 async function grantByCall(
-  { runtime, acquiring, holding, joinGroup }: ClaimClients,
+  { runtime, acquiring, holding, sharedRenewals: renewals }: ClaimClients,
   calls: ClaimCalls,
   {
     hold,
@@ -237,7 +237,7 @@ async function grantByCall(
     id,
     lease,
     sentAt,
-    joinGroup: joinGroup && ((joining) => joinGroup(joining, calls.renewalOf({ id, hold }))),
+    shared: renewals && { kind: calls.kind, renewals, item: calls.renewalOf({ id, hold }) },
     renew: (call) => calls.renew(holding, { id, hold }, call),
     release: (call) => calls.release(holding, { id, hold }, call),
   };

@@ -33,7 +33,8 @@ export async function grantByStream(
     const node = lastNode();
     return {
       ...granted,
-      renew: async (call) => (await node.keepHold({ hold }, call)).lease,
+      renew: async ({ timeoutMs, signal }) =>
+        (await node.keepHold({ hold }, { timeoutMs, signal })).lease,
       release: async () => stream.abort(),
       lost: streamEndError(messages),
     };

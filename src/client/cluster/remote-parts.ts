@@ -10,7 +10,7 @@ import { ProgramWork } from "../../portable/program-work.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
 import type { ProtocolClient } from "../api.ts";
-import { ClaimGroups } from "../claims/claim-groups.ts";
+import { claimRenewals } from "../claims/claim-renewals.ts";
 import { ClientClaims } from "../claims/client-claims.ts";
 import { clientOf } from "../client.ts";
 import {
@@ -20,6 +20,7 @@ import {
 } from "../client-options.ts";
 import { withCertificateCheck } from "../certificate-checks.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import { Renewer } from "../lease/renewer.ts";
 import { ClientSchedules } from "../schedules/client-schedules.ts";
 import { ClientSpills } from "../spill/client-spills.ts";
 import { OpenWriters } from "../spill/open-writers.ts";
@@ -119,6 +120,7 @@ export function createRemoteParts(
     clientOf(calls.with(changed), clock, checker);
   // Renewals and releases must not outlast their timeout.
   const holding = clientWith({ graceMs: 0 });
+  const renewer = new Renewer(clock, addresses);
 
   const { worker, processZone } = platform;
   const waits = new ProgramWaits(clock, shutdown, "the client is closed");
@@ -129,7 +131,8 @@ export function createRemoteParts(
     warner,
     timeoutMs,
     holding,
-    groups: checked.shareRequests ? new ClaimGroups(calls) : null,
+    renewer,
+    sharedRenewals: checked.shareRequests ? claimRenewals(calls) : undefined,
     trying: client,
     acquiring: clientWith({ retries: urls.length - 1 }),
     lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
@@ -167,6 +170,7 @@ export function createRemoteParts(
     calls,
     client,
     holding,
+    renewer,
     logger,
     warner,
     worker,

@@ -13,6 +13,7 @@ import { parseCron } from "../../api/checks/cron-expression.ts";
 import type { HedgerowClient } from "../api.ts";
 import type { Platform } from "../connect-options.ts";
 import { runFromWire } from "../cluster/from-wire.ts";
+import type { Renewer } from "../lease/renewer.ts";
 import type { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
@@ -29,6 +30,7 @@ export interface ClientSchedulesOptions {
   readonly calls: Calls;
   readonly client: HedgerowClient;
   readonly holding: HedgerowClient;
+  readonly renewer: Renewer;
   readonly worker: string;
   readonly processZone: Platform["processZone"];
   readonly logger: Logger;

@@ -10,8 +10,8 @@ import type { Logger } from "../../observe/logger.ts";
 import { lacksRoute } from "../../rpc/proxy-error.ts";
 import { anySignal } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { CallOptions, Clock } from "../../runtime/runtime.ts";
-import type { Calls } from "../transport/calls.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { Calls, UnaryCallOptions } from "../transport/calls.ts";
 
 /** Milliseconds for which the client does not call RunService after a node or proxy has refused it. */
 const REFUSED_FOR_MS = 60_000;
@@ -64,17 +64,17 @@ export class RunServiceRoute {
   async call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
-    { signal: given, timeoutMs }: CallOptions & { readonly timeoutMs: number },
+    options: UnaryCallOptions,
   ): Promise<MessageShape<O> | null> {
     const missing = this.#missing.signal;
-    const { signal, leave } = anySignal(given ?? missing, missing);
+    const { signal, leave } = anySignal(options.signal ?? missing, missing);
     let isFromProxy = false;
     const onFailedAttempt = (error: HedgerowError, isFromNode: boolean) => {
       isFromProxy = !isFromNode && mayLackRoute(error) && !signal.aborted;
       if (isFromProxy && !isRefusal(error)) this.#check ??= this.#checkRoute(method, error);
     };
     try {
-      const call = { signal, timeoutMs, onFailedAttempt };
+      const call = { ...options, signal, onFailedAttempt };
       const response = await this.options.calls.unary(method, request, call);
       this.#hasWarned = false;
       return response;

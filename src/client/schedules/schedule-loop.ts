@@ -9,10 +9,10 @@ import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import { CancelableWait } from "../claims/cancelable-wait.ts";
-import { ClientClaim } from "../lease/client-claim.ts";
+import { ClientClaim, type Grant } from "../lease/client-claim.ts";
+import type { Renewer } from "../lease/renewer.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import { POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
-import type { RunRenewer } from "./shared-renewals.ts";
 import type { SharedRuns } from "./shared-runs.ts";
 import type { WantedSchedule } from "./shared-waits.ts";
 
@@ -41,6 +41,7 @@ export interface ScheduleLoopOptions {
   readonly client: HedgerowClient;
   /** The client for renewing the lock and canceling a wait. Its calls must not outlast their timeout. */
   readonly holding: HedgerowClient;
+  readonly renewer: Renewer;
   readonly rules: ScheduleRules;
   readonly cron: string;
   readonly timeZone: string;
@@ -250,27 +251,25 @@ export class ScheduleLoop {
     { lock, token, lease }: AcquireRunResponse,
     sentAt: number,
   ): Promise<StartedAttempt | null> {
-    const { clock, holding, shared, rules, onProblem } = this.options;
+    const { renewer, holding, shared, rules, onProblem } = this.options;
     const { name } = rules;
     const what = `the attempt of schedule ${JSON.stringify(name)}`;
     let lossCause = "no node has confirmed it in time";
     const onBlocked = (blockedMs: number) => (lossCause = blockedText(blockedMs));
     const renewal = { name, token, ownTimer: true };
-    const alone: RunRenewer = {
+    const grant: Grant = {
+      id: token,
+      lease,
+      sentAt,
       renew: async (call) => (await holding.renewRun(renewal, call)).lease,
+      shared: shared && { kind: "attempt", renewals: shared.renewals, item: renewal },
+      release: async () => {}, // `FinishRun` releases the lock
     };
-    const renewer = shared?.renewals.add(renewal, alone) ?? alone;
     try {
-      const claim = await ClientClaim.confirm(
-        { clock, what, onUnreleased: () => {}, onBlocked },
-        // `release` has nothing to do, since `FinishRun` releases the lock.
-        { ...renewer, id: token, lease, sentAt, release: async () => {} },
-      );
-      void claim.ended.then(() => shared?.renewals.remove());
+      const claim = await ClientClaim.confirm(renewer, { what, onBlocked }, grant);
       const held = Object.assign(claim, { name: lock, token });
       return { run, token, held, lossCause: () => lossCause };
     } catch {
-      shared?.renewals.remove();
       onProblem(run, `lost: ${lossCause}`);
       return null;
     }

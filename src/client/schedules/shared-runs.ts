@@ -1,8 +1,10 @@
 import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
+import { RenewalMeter } from "../../portable/renewal-meter.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
+import type { SharedRenewals } from "../lease/claim-lease.ts";
 import { MAX_ALONE } from "./limits.ts";
+import { runRenewals } from "./run-renewals.ts";
 import { RunServiceRoute, type RunServiceRouteOptions } from "./run-service-route.ts";
-import { SharedRenewals } from "./shared-renewals.ts";
 import { SharedWaits, type SharedWaitsOptions } from "./shared-waits.ts";
 
 /** Maximum concurrent calls of `start`, and also of `finish`. */
@@ -22,6 +24,7 @@ export interface SharedRunsOptions
 export class SharedRuns {
   readonly waits: SharedWaits;
   readonly renewals: SharedRenewals;
+  readonly #meter: RenewalMeter;
   readonly #route: RunServiceRoute;
   readonly #starts: CallLimiter;
   readonly #finishes: CallLimiter;
@@ -32,7 +35,8 @@ export class SharedRuns {
     const route = new RunServiceRoute(options);
     this.#route = route;
     this.waits = new SharedWaits({ clock, route, onRetry });
-    this.renewals = new SharedRenewals(clock, route, options.calls.addresses);
+    this.#meter = new RenewalMeter(clock);
+    this.renewals = runRenewals(route, this.#meter);
     const { signal: never } = new AbortController();
     const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
     this.#starts = new CallLimiter(clock, never, bounds);
@@ -52,7 +56,7 @@ export class SharedRuns {
     const { clock } = this.options;
     using operation = new Operation(clock, "schedule", { signal }, Infinity);
     return await this.#starts.run(operation, 0, async () => {
-      if (this.renewals.isSlow) {
+      if (this.#meter.isSlow) {
         this.#nextSlowStartAt = Math.max(this.#nextSlowStartAt, clock.now()) + SLOW_START_MS;
         await sleep(clock, this.#nextSlowStartAt - clock.now(), signal);
       }

@@ -81,6 +81,8 @@ const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
 ]);
 
 export interface UnaryCallOptions extends BatchableCallOptions {
+  /** The address of the call's only attempt, which gets the whole timeout. Default: the call is retried. */
+  readonly onlyAt?: string;
   /** Called after each failed attempt. `isFromNode` is false for the errors of a proxy, the connection or the client. */
   readonly onFailedAttempt?: (error: HedgerowError, isFromNode: boolean) => void;
 }
@@ -154,7 +156,7 @@ export class Calls {
     options: UnaryCallOptions,
   ): Promise<MessageShape<O>> {
     const request = this.#withId(method, create(method.input, given));
-    if (options.isOneOfMany) return this.#renewOnce(method, request, options);
+    if (options.onlyAt) return this.#attemptOnce(options.onlyAt, method, request, options);
     return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
 
@@ -211,23 +213,18 @@ export class Calls {
     });
   }
 
-  /** Makes one attempt with the whole timeout. After a failure the claim's next renewal goes to another node. */
-  async #renewOnce<I extends DescMessage, O extends DescMessage>(
+  async #attemptOnce<I extends DescMessage, O extends DescMessage>(
+    url: string,
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,
     options: CallOptions,
   ): Promise<MessageShape<O>> {
     using operation = this.#begin(method.name, options, this.options.timeoutMs);
-    const url = this.addresses.current;
     try {
       return (await this.#attempt(url, method, request, operation.timeoutMs, options, operation))
         .message;
     } catch (thrown) {
-      if (thrown instanceof NotSent) throw thrown.reason;
-      const error = failureOf(thrown);
-      if (error.code === "timeout") this.addresses.reconnect(url);
-      if (mayRepeat(error, "read")) this.addresses.leave(url);
-      throw error;
+      throw thrown instanceof NotSent ? thrown.reason : failureOf(thrown);
     }
   }
 

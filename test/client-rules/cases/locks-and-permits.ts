@@ -301,6 +301,17 @@ function counting({
       ],
     },
     {
+      name: `a ${kind}'s renewal tries the next address after each 1/32 of the lease, and stays where it succeeds`,
+      client: { addresses: 3 },
+      steps: [
+        holding,
+        { request: acquire, with: renewal, to: "a", respond: "nothing" },
+        { request: acquire, with: renewal, to: "b", afterMs: 250, respond: "connection refused" },
+        { request: acquire, with: renewal, to: "c", afterMs: 250, respond: granted },
+        { request: acquire, with: renewal, to: "c", afterMs: 1_000, respond: granted },
+      ],
+    },
+    {
       name: `a renewal's claim_lost ends a ${kind} at once, and other errors do not`,
       steps: [
         holding,
@@ -321,14 +332,14 @@ function counting({
       ],
     },
     {
-      name: `the renewal that confirms a ${kind} may take almost a quarter of the lease`,
+      name: `the renewal that confirms a ${kind} may take almost half of the lease`,
       steps: [
         { whenever: release, with: held, respond: DONE },
         unconfirmed(),
-        { passMs: 1_900 },
+        { passMs: 3_900 },
         { respondTo: "confirmation", respond: granted },
         { returns, afterMs: 0 },
-        { notices: LOST, afterMs: 6_100 },
+        { notices: LOST, afterMs: 4_100 },
       ],
     },
     {
@@ -379,6 +390,17 @@ function counting({
         { request: release, with: held, afterMs: 0, respond: DONE },
         { returns: null },
         { passMs: 10_000 },
+      ],
+    },
+    {
+      name: `the release of a ${kind} aborts a silent renewal after a quarter of the lease`,
+      steps: [
+        [{ call: kind, name }, { request: acquire, with: wanted, respond: granted }, { returns }],
+        { request: acquire, with: renewal, as: "renewal", respond: "nothing" },
+        { call: "release", name },
+        { aborts: "renewal", afterMs: 2_000 },
+        { request: release, with: held, afterMs: 0, respond: DONE },
+        { returns: null },
       ],
     },
     {

@@ -122,38 +122,56 @@ const entries = (count: number): Fields => ({
 const renewed = (...renewals: Fields[]): Response => ({ message: { renewals } });
 const FULL_PAGE = { runs: entries(MAX.shared) };
 const ALL_RENEWED = renewed(...Array.from({ length: MAX.shared }, () => LEASE));
-/** Two variables never match the same text, so the later request lacks the lost attempt. */
-const SECOND_IS_LOST: readonly Step[] = [
-  {
-    request: "RenewRuns",
-    with: { runs: [{}, { name: "$lost" }, {}] },
-    respond: renewed(LEASE, { lost: true, error: "the run has ended" }, LEASE),
-  },
-  {
-    request: "RenewRuns",
-    with: { runs: [{ name: "$one" }, { name: "$other" }] },
-    respond: renewed(LEASE, LEASE),
-  },
-];
+const leases = (count: number): Fields[] => Array<Fields>(count).fill(LEASE);
+const LOST = { lost: true, error: "the run has ended" };
+/** The attempts that have started before the 17th join its group after a renewal of their own. */
+function sharing(count: number): Step[] {
+  const results = { whenever: "RenewRuns", respond: ALL_RENEWED } as const;
+  return [...RUNNING, results, ...declare(count), { passMs: 1_500 }];
+}
+
+/** Matches a request that has `count` attempts, and not the one of `$lost`. Two variables never match the same text. */
+function withoutLost(count: number): Fields {
+  const names = Array.from({ length: count }, (_, n) => ({ name: `$kept${n}` }));
+  return { runs: names };
+}
 
 const BATCHES: readonly Case[] = [
   {
     name: "an attempt that RenewRuns reports as lost ends, and the others are still renewed",
-    steps: [[...RUNNING, ...declare(MAX.alone + 3)], SECOND_IS_LOST],
+    steps: [
+      sharing(18),
+      {
+        request: "RenewRuns",
+        with: { runs: { ...entries(18), 1: { name: "$lost" } } },
+        respond: renewed(LEASE, LOST, ...leases(16)),
+      },
+      { request: "RenewRuns", with: withoutLost(17), afterMs: 1_000, respond: ALL_RENEWED },
+    ],
   },
   {
-    name: "an attempt whose renewal in RenewRuns fails is renewed again, like the others",
+    name: "if an attempt's renewal fails in RenewRuns, the group tries the next address after 1/32 of the lease",
+    client: { addresses: 2 },
     steps: [
-      [...RUNNING, ...declare(MAX.alone + 2)],
+      sharing(18),
       {
         request: "RenewRuns",
-        with: { runs: [{ name: "$failed" }, {}] },
-        respond: renewed({ error: "not renewed in time" }, LEASE),
+        to: "a",
+        with: { runs: entries(18) },
+        respond: renewed({ error: "not renewed in time" }, ...leases(17)),
       },
-      { whenever: "RenewRuns", with: { runs: entries(1) }, respond: renewed(LEASE) },
       {
         request: "RenewRuns",
-        with: { runs: { anyOf: [0, 1].map((n) => ({ [n]: { name: "$failed" } })) } },
+        to: "b",
+        with: { runs: entries(18) },
+        afterMs: 250,
+        respond: "nothing",
+      },
+      {
+        request: "RenewRuns",
+        to: "a",
+        with: { runs: entries(18) },
+        afterMs: 250,
         respond: "nothing",
       },
     ],
@@ -161,11 +179,14 @@ const BATCHES: readonly Case[] = [
   {
     name: "the 251st renewal begins a second RenewRuns, whose results are those of its own attempts",
     steps: [
-      [...RUNNING, ...declare(MAX.alone + MAX.shared + 3)],
+      sharing(MAX.shared + 3),
+      {
+        request: "RenewRuns",
+        with: { runs: [{}, { name: "$lost" }, {}] },
+        respond: renewed(LEASE, LOST, LEASE),
+      },
+      { request: "RenewRuns", with: withoutLost(2), afterMs: 1_000, respond: ALL_RENEWED },
       { request: "RenewRuns", with: FULL_PAGE, respond: ALL_RENEWED },
-      SECOND_IS_LOST.slice(0, 1),
-      { request: "RenewRuns", with: FULL_PAGE, respond: ALL_RENEWED },
-      SECOND_IS_LOST.slice(1),
     ],
   },
   {

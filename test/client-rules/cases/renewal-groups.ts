@@ -1,4 +1,4 @@
-// A client with over 16 locks and permits renews them in groups.
+// A client with over 16 claims of one kind renews them by shared requests.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind, holdingAll, renewedClaim } from "./claim-kinds.ts";
 
@@ -49,8 +49,8 @@ function casesOf(claimKind: ClaimKind): Case[] {
       steps: [
         grouped(claimKind),
         { ...all, as: "slow", afterMs: 1_000, respond: "nothing" },
-        [{ passMs: 300 }, { respondTo: "slow", respond: renewed() }],
-        { ...all, afterMs: 700, respond: renewed() },
+        [{ passMs: 200 }, { respondTo: "slow", respond: renewed() }],
+        { ...all, afterMs: 800, respond: renewed() },
         { passMs: 10_500 },
         { counts: "RenewClaims", lastMs: 10_000, calls: 10, maxRequests: 10 },
         { counts: acquire, lastMs: 10_000, calls: 0, maxRequests: 0 },
@@ -94,16 +94,18 @@ function casesOf(claimKind: ClaimKind): Case[] {
       ],
     },
     {
-      name: `while nodes are silent, a group of ${kind}s tries each address at its usual pace, and stays where it succeeds`,
+      name: `while nodes are silent, a group of ${kind}s tries the next address after each 1/32 of the lease, and stays where it succeeds`,
       client: { addresses: 3 },
       steps: [
         grouped(claimKind),
-        (["a", "b", "c", "a"] as const).map((to): Step => ({
+        { ...all, to: "a", afterMs: 1_000, respond: "nothing" },
+        (["b", "c", "a"] as const).map((to): Step => ({
           ...all,
           to,
-          afterMs: 1_000,
+          afterMs: 250,
           respond: "nothing",
         })),
+        { ...all, to: "b", afterMs: 250, respond: renewed() },
         Array<Step>(6).fill({ ...all, to: "b", afterMs: 1_000, respond: renewed() }),
       ],
     },
@@ -119,6 +121,14 @@ const BATCHED_RELEASES: Step = {
   respond: { eachResult: { message: {} } },
 };
 
+function withOtherLease(position: number): Step[] {
+  return [
+    { call: "tryLock", name: `other-${position}`, leaseMs: 8_001 },
+    { request: "AcquireLock", with: { token: null }, respond: renewedClaim(LOCK) },
+    { returns: "7" },
+  ];
+}
+
 const REFUSALS: readonly (readonly [string, Response])[] = [
   ["an older node", { results: ["send alone"] }],
   ["a proxy's 413", { proxyStatus: 413 }],
@@ -132,38 +142,68 @@ export const RENEWAL_GROUPS: readonly Case[] = [
   {
     name: "locks and permits have a group each",
     steps: [
-      [...grouped(LOCK), ...holdingAll(PERMIT, 2, "permit"), { passMs: 1_500 }],
-      { request: "BatchClaims", with: groupOf(PERMIT, 2), respond: renewed() },
+      [...grouped(LOCK), ...holdingAll(PERMIT, COUNT, "permit"), ...singleRenewals(PERMIT)],
+      { passMs: 1_500 },
+      { request: "BatchClaims", with: groupOf(PERMIT, COUNT), respond: renewed() },
       { ...ALL_LOCKS, respond: renewed() },
     ],
   },
   {
-    name: "beside the permits, 16 different leases get groups, and a lock with a further one renews itself",
+    name: "beside a group, 16 locks of another lease make their own calls, and 17 share a request",
     steps: [
-      [...grouped(LOCK), ...holdingAll(PERMIT, 2, "permit")],
-      Array.from({ length: 16 }, (_, i): Step[] => [
-        { call: "tryLock", name: `odd-${i}`, leaseMs: 8_001 + i },
-        { request: "AcquireLock", respond: renewedClaim(LOCK) },
-        { returns: "7" },
-      ]).flat(),
+      [...grouped(LOCK), ...Array.from({ length: 16 }, (_, i) => withOtherLease(i)).flat()],
       { passMs: 12_500 },
-      { counts: "RenewClaims", lastMs: 10_000, calls: 170, maxRequests: 170 },
-      { counts: "AcquireLock", lastMs: 10_000, calls: 10, maxRequests: 10 },
+      { counts: "RenewClaims", lastMs: 10_000, calls: 10, maxRequests: 10 },
+      { counts: "AcquireLock", lastMs: 10_000, calls: 160, maxRequests: 160 },
+      [...withOtherLease(16), { passMs: 12_200 }],
+      { counts: "RenewClaims", lastMs: 10_000, calls: 20, maxRequests: 20 },
+      { counts: "AcquireLock", lastMs: 10_000, calls: 0, maxRequests: 0 },
     ],
   },
   {
-    name: "a lock with only a short rest of its lease renews itself before it joins a group",
+    name: "when only 16 locks of a group are left, they make their own calls again",
+    steps: [
+      [...grouped(LOCK), RELEASES],
+      [0, 1].flatMap((i): Step[] => [{ call: "release", name: `claim-${i}` }, { returns: null }]),
+      { passMs: 12_500 },
+      { counts: "RenewClaims", lastMs: 10_000, calls: 0, maxRequests: 0 },
+      { counts: "AcquireLock", lastMs: 10_000, calls: 160, maxRequests: 160 },
+    ],
+  },
+  {
+    name: "a lock with only a short rest of its lease makes its group's request due early",
     steps: [
       [...grouped(LOCK), { call: "tryLock", name: "retried-0" }],
       { request: "AcquireLock", respond: { message: { token: "7", lease: "0.8s" } } },
       { returns: "7" },
+      { request: "BatchClaims", with: groupOf(LOCK, COUNT + 1), afterMs: 100, respond: renewed() },
       {
-        request: "AcquireLock",
-        with: { name: "retried-0", token: "7" },
-        afterMs: 100,
-        respond: renewedClaim(LOCK),
+        request: "BatchClaims",
+        with: groupOf(LOCK, COUNT + 1),
+        afterMs: 1_000,
+        respond: renewed(),
       },
-      { request: "BatchClaims", with: groupOf(LOCK, COUNT + 1), afterMs: 900, respond: renewed() },
+    ],
+  },
+  {
+    name: "if one lock's renewal fails in a group, the group tries the next address after 1/32 of the lease",
+    client: { addresses: 2 },
+    steps: [
+      grouped(LOCK),
+      { ...ALL_LOCKS, to: "a", respond: renewed({ failed: [2], error: "the row is locked" }) },
+      { ...ALL_LOCKS, to: "b", afterMs: 250, respond: renewed() },
+      { ...ALL_LOCKS, to: "b", afterMs: 1_000, respond: renewed() },
+    ],
+  },
+  {
+    name: "if a slow request succeeds before its duplicate, the client stays at its address",
+    client: { addresses: 2 },
+    steps: [
+      grouped(LOCK),
+      { ...ALL_LOCKS, to: "a", as: "slow", respond: "nothing" },
+      { ...ALL_LOCKS, to: "b", as: "duplicate", afterMs: 250, respond: "nothing" },
+      ["slow", "duplicate"].map((respondTo): Step => ({ respondTo, respond: renewed() })),
+      { ...ALL_LOCKS, to: "a", afterMs: 1_000, respond: renewed() },
     ],
   },
   {
@@ -197,13 +237,18 @@ export const RENEWAL_GROUPS: readonly Case[] = [
     ],
   },
   {
-    name: "after a slow response, a group waits twice as long before it sends a second request",
+    name: "after a slow response, a group waits twice as long before its first duplicate",
     steps: [
       grouped(LOCK),
       { ...ALL_LOCKS, as: "slow", respond: "nothing" },
-      [{ passMs: 900 }, { respondTo: "slow", respond: renewed() }],
+      [
+        { whenever: "BatchClaims", respond: "nothing" },
+        { passMs: 900 },
+        { respondTo: "slow", respond: renewed() },
+      ],
       { ...ALL_LOCKS, afterMs: 100, respond: "nothing" },
-      { ...ALL_LOCKS, afterMs: 1_800, respond: renewed() },
+      { ...ALL_LOCKS, afterMs: 1_800, respond: "nothing" },
+      { ...ALL_LOCKS, afterMs: 250, respond: renewed() },
     ],
   },
   {

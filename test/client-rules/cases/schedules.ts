@@ -84,7 +84,7 @@ export const SCHEDULES: readonly Case[] = [
     ],
   },
   {
-    name: "if the token's scope lacks a name in RenewRuns, the next renewals are shared again",
+    name: "if the token's scope lacks a name in RenewRuns, the renewals are shared again after 10 s",
     steps: [
       { whenever: "AcquireRun", respond: GRANTED },
       { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
@@ -95,7 +95,7 @@ export const SCHEDULES: readonly Case[] = [
         with: { runs: { 0: { ownTimer: true } } },
         respond: { error: "forbidden", key: "job-16" },
       },
-      { request: "RenewRuns", afterMs: { min: 900, max: 2_500 }, respond: "nothing" },
+      { request: "RenewRuns", afterMs: { min: 10_000, max: 12_500 }, respond: "nothing" },
     ],
   },
 ];

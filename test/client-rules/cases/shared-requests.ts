@@ -660,21 +660,14 @@ const RENEWALS: readonly Case[] = [
     };
   }),
   {
-    name: "with over 256 claims at an older node, a slow renewal is not repeated before its timeout, and then at the next address",
-    client: { addresses: 2 },
+    name: "if 300 locks get no response from an older node, 256 of them send a duplicate, and none sends a second",
     steps: [
-      holdingAll(CLAIM_KINDS[0] as ClaimKind, 260),
+      holdingAll(CLAIM_KINDS[0] as ClaimKind, 300),
       { whenever: "AcquireLock", respond: "nothing" },
       { whenever: "BatchClaims", respond: "nothing" },
       LACKS_GROUPS,
-      { passMs: 1_100 },
-      // Any further renewal loses a lock, which no step expects.
-      { whenever: "AcquireLock", respond: { error: "claim_lost" } },
-      { whenever: "BatchClaims", respond: { error: "not_supported" } },
-      { passMs: 1_600 },
-      { whenever: "AcquireLock", respond: "nothing" },
-      { whenever: "BatchClaims", respond: "nothing" },
-      { request: "BatchClaims", to: "b", afterMs: { min: 0, max: 1_000 }, respond: "nothing" },
+      { passMs: 4_900 },
+      { counts: "AcquireLock", lastMs: 4_000, calls: 300 + 256, maxRequests: 20 },
     ],
   },
 ];

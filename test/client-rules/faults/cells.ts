@@ -25,11 +25,12 @@ export const FAULT_AT_MS = 3_000;
 /** A claim that the last change of a timeline has cut off expires before this time. */
 export const END_AT_MS = 20_000;
 
-const MAX_CALLS_OF_CLAIM = 10;
+/** A renewal leaves after each 1/32 of the lease, and times out after half of it. The client aborts it a moment later. */
+const MAX_CALLS_OF_CLAIM = 17;
 /** Up to 16 claims have calls of their own. More claims must not need more calls. */
 const MAX_CALLS = 16 * MAX_CALLS_OF_CLAIM;
-/** Further calls for each claim if a node is older, since that needs a call for each. */
-const MAX_CALLS_AT_OLDER_NODES = 2;
+/** Further calls for each claim if a node is older, since that needs a call for each. Four are due within one timeout. */
+const MAX_CALLS_AT_OLDER_NODES = 4;
 
 const OLDER: NodeState = { isOlder: true };
 const KILLED: NodeState = { outage: "killed" };

@@ -1,11 +1,12 @@
 // Clients that hold a lock by a stream to one node, and send heartbeats through any node.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
-import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { HandlerContext } from "@connectrpc/connect";
-import { LeaseRenewer, type LeaseRenewerOptions } from "../../../src/client/lease/lease-renewer.ts";
+import type { Grant } from "../../../src/client/lease/client-claim.ts";
 import { HoldLockRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { holdLock } from "../../../src/http/api/older-holds.ts";
+import { confirmedClaim } from "../../kit/confirmed-claim.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -84,7 +85,7 @@ async function holdByStream(
   holder: SimulatedNode,
 ) {
   let calls = 0;
-  const renew: LeaseRenewerOptions["renew"] = async (timeoutMs) => {
+  const renew: Grant["renew"] = async ({ timeoutMs }) => {
     const { core, machine } = nodes[calls++ % nodes.length] as SimulatedNode;
     const answered = Promise.withResolvers<number | null>();
     const late = client.schedule(timeoutMs, () => answered.reject(new Error("late")));
@@ -111,9 +112,8 @@ async function holdByStream(
   void (async () => {
     for await (const _ of messages);
   })().catch(() => {}); // the client must notice the loss without this error
-  const forMs = durationMs(value?.lease as never);
-  const kept = new LeaseRenewer({ clock: client, renew, forMs, signal: leave.signal });
-  return { confirmed: await kept.confirmed(), over: kept.untilOver() };
+  const claim = await confirmedClaim(client, { lease: value?.lease as never, renew });
+  return { confirmed: claim !== null, over: claim?.lost };
 }
 
 test("with random pauses of nodes and clients, a client stops before another one gets its lock", () => {

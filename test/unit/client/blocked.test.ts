@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { ClientClaim } from "../../../src/client/lease/client-claim.ts";
 import { connect } from "../../../src/client/node.ts";
 import { AcquireLockResponseSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
+import { confirmedClaim } from "../../kit/confirmed-claim.ts";
 import { Machine } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 import { NOBODY } from "./client-kit.ts";
@@ -23,11 +23,10 @@ function lossOf(pauseMs: number, node: "healthy" | "silent", failsAt = (_: numbe
     if (failsAt(renewals++)) throw new Error(`no database ${renewals > 1 ? "still" : "now"}`);
     return node === "healthy" ? lease : undefined;
   };
-  void ClientClaim.confirm(
-    { clock, what: "the lock", onUnreleased() {}, onBlocked },
-    { id: "7", lease, sentAt: clock.now(), renew, release: async () => {} },
-  ).then(async (claim) => {
-    found.messages.push((await claim.lost).message, claim.signal.reason.message);
+  const grant = { lease, sentAt: clock.now(), renew };
+  void confirmedClaim(clock, grant, { onBlocked }).then(async (claim) => {
+    if (claim !== null)
+      found.messages.push((await claim.lost).message, claim.signal.reason.message);
   });
   scheduler.at(2_500, () => clock.pause());
   scheduler.at(2_500 + pauseMs, () => clock.resume());

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { explainedWrite } from "../../../src/cli/spill/explain.ts";
-import { ClientClaim } from "../../../src/client/lease/client-claim.ts";
 import { connect } from "../../../src/client/node.ts";
 import { type ErrorCode, type ErrorExtras, HedgerowError, messageOf } from "../../../src/errors.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { errorResponse } from "../../../src/rpc/errors.ts";
 import { failureOf } from "../../kit/wait.ts";
+import { confirmedClaim } from "../../kit/confirmed-claim.ts";
 import { Machine } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 import { NOBODY } from "./client-kit.ts";
@@ -38,12 +38,10 @@ test("a lost claim names the node's cause", () => {
   const scheduler = new Scheduler();
   const clock = new Machine(scheduler);
   const loss = errorOf("claim_lost", { reason: "claim_ended", facts: { why: "it was revoked" } });
-  const calls = { renew: () => Promise.reject(loss), release: async () => {} };
+  const renew = () => Promise.reject(loss);
   let signal: AbortSignal | undefined;
-  void ClientClaim.confirm(
-    { clock, what: "the lock", onUnreleased() {} },
-    { id: "7", lease: durationFromMs(8_000), sentAt: clock.now(), ...calls },
-  ).then((claim) => (signal = claim.signal));
+  const grant = { lease: durationFromMs(8_000), sentAt: clock.now(), renew };
+  void confirmedClaim(clock, grant).then((claim) => (signal = claim?.signal));
   scheduler.runUntil(60_000);
   expect(messageOf(signal?.reason)).toBe("the lock is lost: it was revoked");
 });

@@ -29,8 +29,6 @@ export interface BatchableCallOptions extends CallOptions {
   readonly acquisition?: BatchableAcquisition;
   /** Whether the call renews a lock or permit. Renewals have a queue of their own, so no acquisition delays them. */
   readonly isRenewal?: boolean;
-  /** Whether the renewal is one of a client with many claims. It then has a single attempt. */
-  readonly isOneOfMany?: boolean;
   /** Whether the call leaves in a batch even if no other call joins it. */
   readonly needsBatch?: boolean;
 }

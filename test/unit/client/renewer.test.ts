@@ -1,8 +1,12 @@
 import { expect, mock, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import fc from "fast-check";
-import { LeaseRenewer, type LeaseRenewerOptions } from "../../../src/client/lease/lease-renewer.ts";
+import { ClaimLease } from "../../../src/client/lease/claim-lease.ts";
+import { ClientClaim, type Grant } from "../../../src/client/lease/client-claim.ts";
+import { Renewer } from "../../../src/client/lease/renewer.ts";
+import { NodeAddresses } from "../../../src/client/transport/node-addresses.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
+import { confirmedClaim } from "../../kit/confirmed-claim.ts";
 import { Machine, MAX_DRIFT } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 
@@ -48,7 +52,7 @@ function believed(world: World, control = false) {
   const freeAt = last + timing.takeoverAgeMs / (1 + MAX_DRIFT);
   const heldForMs = () => Math.max(0, timing.holdMs - (scheduler.now - renewedAt) * world.nodeRate);
   const fates = world.fates[Symbol.iterator]();
-  const renew: LeaseRenewerOptions["renew"] = (timeoutMs) =>
+  const renew: Grant["renew"] = ({ timeoutMs }) =>
     new Promise((resolve, reject) => {
       const fate = fates.next().value ?? { thereMs: 0, lost: true, stoppedMs: 0, backMs: 0 };
       const sentAt = caller.now();
@@ -67,13 +71,11 @@ function believed(world: World, control = false) {
   let begun = false;
   let until = 0;
   scheduler.at(world.grantMs, () => {
-    const signal = new AbortController().signal;
-    const forMs = Math.floor(timing.holdMs);
-    const kept = new LeaseRenewer({ clock: caller, renew, forMs, signal });
-    void kept.confirmed().then(async (confirmed) => {
-      if (!confirmed) return;
+    const lease = durationFromMs(Math.floor(timing.holdMs));
+    void confirmedClaim(caller, { lease, renew }).then(async (claim) => {
+      if (claim === null) return;
       begun = true;
-      await kept.untilOver();
+      await claim.lost;
       until = scheduler.now;
     });
   });
@@ -139,16 +141,14 @@ function heldUntil(hanging: (call: number) => boolean) {
   const scheduler = new Scheduler();
   const caller = new Machine(scheduler, 1);
   let calls = 0;
-  const renew: LeaseRenewerOptions["renew"] = (timeoutMs) =>
+  const renew: Grant["renew"] = ({ timeoutMs }) =>
     new Promise((resolve, reject) => {
       if (hanging(calls++)) caller.schedule(timeoutMs, () => reject(new Error("late")));
       else caller.schedule(1, () => resolve(durationFromMs(LEASE_MS)));
     });
-  const signal = new AbortController().signal;
-  const kept = new LeaseRenewer({ clock: caller, renew, forMs: LEASE_MS, signal });
   let until = Number.POSITIVE_INFINITY;
-  void kept.confirmed().then(async () => {
-    await kept.untilOver();
+  void confirmedClaim(caller, { lease: durationFromMs(LEASE_MS), renew }).then(async (claim) => {
+    await claim?.lost;
     until = scheduler.now;
   });
   scheduler.runUntil(10 * LEASE_MS);
@@ -181,10 +181,9 @@ test("after a suspend that timers do not count, the client notices the loss with
     schedule: (ms: number, run: () => void) => caller.schedule(ms, run),
   };
   const renew = async () => durationFromMs(forMs);
-  const kept = new LeaseRenewer({ clock, renew, forMs, signal: new AbortController().signal });
   let until = Number.POSITIVE_INFINITY;
-  void kept.confirmed().then(async () => {
-    await kept.untilOver();
+  void confirmedClaim(clock, { lease: durationFromMs(forMs), renew }).then(async (claim) => {
+    await claim?.lost;
     until = scheduler.now;
   });
   scheduler.at(100, () => (suspendedMs = forMs));
@@ -192,31 +191,34 @@ test("after a suspend that timers do not count, the client notices the loss with
   expect(until).toBeWithin(100, 1_101);
 });
 
-test("while a silent node confirms no grant with a long lease, at most eight renewals are in flight", () => {
+test("while a silent node confirms no grant with a long lease, at most 16 renewals are in flight", () => {
   const scheduler = new Scheduler();
   const renew = mock(() => new Promise<undefined>(() => {}));
-  const { signal } = new AbortController();
-  void new LeaseRenewer({
-    clock: new Machine(scheduler),
-    renew,
-    forMs: 600_000,
-    signal,
-  }).confirmed();
+  void confirmedClaim(new Machine(scheduler), { lease: durationFromMs(600_000), renew });
   scheduler.runUntil(60_000);
-  expect(renew).toHaveBeenCalledTimes(8);
+  expect(renew).toHaveBeenCalledTimes(16);
 });
 
-test("a group's response after the deadline does not revive a claim", async () => {
+test("a response after the deadline does not revive a lease", () => {
   const clock = new Machine(new Scheduler(), 1);
-  const [sentAt, { signal }] = [clock.now(), new AbortController()];
-  const kept = new LeaseRenewer({
-    clock,
-    renew: async () => undefined,
-    forMs: 8_000,
-    sentAt,
-    signal,
-  });
-  await kept.confirmed();
-  kept.extend(sentAt + 7_000, 8_000, sentAt + 8_000);
-  expect(kept.deadline).toBe(sentAt + 8_000);
+  const sentAt = clock.now();
+  const grant = { lease: durationFromMs(8_000), sentAt, renew: async () => undefined };
+  const lease = new ClaimLease(clock, grant, () => {});
+  lease.apply(8_000, sentAt + 7_000, sentAt + 8_000);
+  expect(lease.deadline).toBe(sentAt + 8_000);
+});
+
+test("after an eighth of the lease without a success, the retries of all claims replace the connections once in each round", () => {
+  const scheduler = new Scheduler();
+  const clock = new Machine(scheduler, 1);
+  const replacedAt: number[] = [];
+  const addresses = new NodeAddresses(["http://service.test"], () =>
+    replacedAt.push(scheduler.now),
+  );
+  const renewer = new Renewer(clock, addresses);
+  const calls = { renew: () => new Promise<never>(() => {}), release: async () => {} };
+  const grant = { id: "7", lease: durationFromMs(8_000), sentAt: clock.now(), ...calls };
+  for (const what of ["a", "b", "c"]) void ClientClaim.confirm(renewer, { what }, grant);
+  scheduler.runUntil(2_600);
+  expect(replacedAt).toEqual([2_000, 2_250, 2_500]);
 });

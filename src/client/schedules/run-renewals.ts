@@ -1,0 +1,26 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { durationMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError } from "../../errors.ts";
+import { type RenewRunRequestSchema, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { RenewalMeter } from "../../portable/renewal-meter.ts";
+import type { SharedRenewals } from "../lease/claim-lease.ts";
+import { MAX_SHARED } from "./limits.ts";
+import type { RunServiceRoute } from "./run-service-route.ts";
+
+/** Renews attempts by RenewRuns. */
+export function runRenewals(
+  route: RunServiceRoute,
+  meter: RenewalMeter,
+): SharedRenewals<MessageInitShape<typeof RenewRunRequestSchema>> {
+  return {
+    maxClaims: MAX_SHARED,
+    async send(runs, call) {
+      if (route.isRefused) return "alone";
+      const response = await meter.measure(route.call(RunService.method.renewRuns, { runs }, call));
+      if (response === null) return "alone";
+      return response.renewals.map(({ lease, lost, error }) =>
+        lease ? durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error),
+      );
+    },
+  };
+}

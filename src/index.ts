@@ -50,6 +50,7 @@ export type {
 export type { ActorParameter } from "./api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors, ErasedActor } from "./api/actors.ts";
 export { actor, method } from "./portable/actor.ts";
+export { queueFunctionName } from "./portable/queue-function-name.ts";
 export { queuedCall } from "./portable/queued-call.ts";
 export { Integer } from "./portable/actor-arguments.ts";
 export type { AlarmHandler, KeyState, KeyStates, KeyStep, NamedAlarm } from "./api/key-states.ts";

@@ -63,12 +63,12 @@ func (m Method1[T, A, R]) Call(ctx context.Context, actor Callee[T], a A) (R, er
 }
 
 // QueuedCall encodes a call of the actor whose key is the prefix and id. It sends nothing, and needs no client. To
-// queue the call, pass it to the SQL function that the command `hedgerow schema inbox` prints, inside your own
+// queue the call, pass it to the SQL function that [QueueFunctionName] names, inside your own
 // transaction. The call then runs only if that transaction commits:
 //
 //	call, err := Add.QueuedCall(Counters, "7", 5)
 //	…
-//	_, err = tx.ExecContext(ctx, "SELECT hedgerow.call_counter($1, $2)", call.Key, call.Message)
+//	_, err = tx.ExecContext(ctx, "SELECT hedgerow.queue_counters($1, $2)", call.Key, call.Message)
 //
 // The error is [ErrInvalidArgument] for an empty id, or for an argument that JSON cannot hold.
 func (m Method1[T, A, R]) QueuedCall(actor Actor[T], id string, a A) (QueuedCall, error) {

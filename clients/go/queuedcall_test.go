@@ -1,8 +1,10 @@
 package hedgerow_test
 
 import (
+	"encoding/json"
 	"errors"
 	"math"
+	"os"
 	"testing"
 
 	"hedgerow"
@@ -59,5 +61,24 @@ func TestAnOfflineActorRunsItsOwnQueuedCallsWithTheErrorsOfDirectCalls(t *testin
 	}
 	if state, err := actor.State(t.Context()); err != nil || state.Takings != 5 {
 		t.Errorf("got %+v, %v", state, err)
+	}
+}
+
+func TestEachPrefixGetsTheFunctionNameOfTheNodes(t *testing.T) {
+	var cases struct {
+		Names   map[string]string
+		Invalid []string
+	}
+	text := must(os.ReadFile("../../test/values/queue-function-names.json"))
+	if err := json.Unmarshal(text, &cases); err != nil || len(cases.Names) == 0 {
+		t.Fatalf("no cases: %v", err)
+	}
+	for prefix, name := range cases.Names {
+		expect(t, must(hedgerow.QueueFunctionName(prefix)), name)
+	}
+	for _, prefix := range cases.Invalid {
+		if _, err := hedgerow.QueueFunctionName(prefix); !errors.Is(err, hedgerow.ErrInvalidArgument) {
+			t.Errorf("%q: got %v", prefix, err)
+		}
 	}
 }

@@ -7,11 +7,11 @@ import { checkedActor } from "./checked-actor.ts";
 
 /**
  * Returns the actor's methods as functions that only encode a call, and send nothing. To queue the call, pass their result
- * to the SQL function of `hedgerow schema inbox`, inside your own transaction. The call then runs only if that
+ * to the SQL function that `queueFunctionName` names, inside your own transaction. The call then runs only if that
  * transaction commits. Throws `invalid_argument` for an empty id or a wrong argument.
  *
  * @example
- * const [key, message] = queuedCall(Counter, "7").add(1); // for SELECT hedgerow.call_counter($1, $2)
+ * const [key, message] = queuedCall(Counter, "7").add(1); // for SELECT hedgerow.queue_counters($1, $2)
  */
 export function queuedCall<State extends object, Methods>(
   declaration: CallableActor<State, Methods>,

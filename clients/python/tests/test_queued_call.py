@@ -1,7 +1,9 @@
 """The encoding of queued calls, and their runs on offline actors."""
 
 import asyncio
+import json
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -64,3 +66,11 @@ def test_an_offline_actor_runs_its_own_queued_calls_with_the_errors_of_direct_ca
     with pytest.raises(TypeError, match="pass the result of"):
         tab.run_queued_call(kind.add)
     assert tab.state().cents == 7
+
+
+def test_each_prefix_gets_the_function_name_of_the_nodes() -> None:
+    cases = json.loads((Path(__file__).parents[3] / "test/values/queue-function-names.json").read_bytes())
+    assert {prefix: hedgerow.queue_function_name(prefix) for prefix in cases["names"]} == cases["names"]
+    for prefix in cases["invalid"]:
+        with pytest.raises(ValueError, match="ends in / or :"):
+            hedgerow.queue_function_name(prefix)

@@ -68,7 +68,7 @@ if TYPE_CHECKING:
     from ._actors.decorators import Method, actor, method
     from ._actors.handles import ActorHandle, AsyncActorHandle
     from ._actors.listing import ListedActor
-    from ._actors.queued_call import QueuedCall, queued_call
+    from ._actors.queued_call import QueuedCall, queue_function_name, queued_call
     from ._async_cluster import AsyncCluster, connect_async
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
@@ -144,6 +144,7 @@ else:
         "connect": "._cluster",
         "connect_async": "._async_cluster",
         "method": "._actors.decorators",
+        "queue_function_name": "._actors.queued_call",
         "queued_call": "._actors.queued_call",
         "to_thread": "._runtime.callbacks",
     }
@@ -260,6 +261,7 @@ __all__ = [
     "connect",
     "connect_async",
     "method",
+    "queue_function_name",
     "queued_call",
     "to_thread",
     "verify_callback",

@@ -29,7 +29,7 @@ declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow-client").ProtocolClient;
 declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
-declare const { actor, Integer, keyState, method, queuedCall }: typeof import("hedgerow");
+declare const { actor, Integer, keyState, method, queuedCall, queueFunctionName }: typeof import("hedgerow");
 declare const Counter: import("hedgerow").Actor<
   { count: number },
   { add: import("hedgerow").ActorMethod<{ count: number }, [typeof Integer], number> }

@@ -15,6 +15,8 @@ type ErasedActor struct {
 	Alarms int
 	// Number of erased results that were kept for retries of calls with an id: see [ActorHandle.WithID].
 	IDs int
+	// Number of deleted queued calls. Nodes before 0.11.0 do not count them.
+	QueuedCalls int
 }
 
 // EraseActor erases the actor with this key for good: its state with the history, its alarms, and the results of its
@@ -36,5 +38,6 @@ func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error
 		return e.actors.EraseActor(ctx, &pb.EraseActorRequest{Key: key, Callers: callers})
 	})
 	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
+	erased.QueuedCalls = int(response.GetQueuedCalls())
 	return erased, namingRelease(err, p.what, "0.9.0")
 }

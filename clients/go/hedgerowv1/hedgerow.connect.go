@@ -3589,7 +3589,8 @@ type InboxServiceClient interface {
 	// Gives a key's stopped or retrying call new attempts at once, or queues a rejected call again. With a prefix, retries
 	// one page of the stopped and retrying calls under it. Needs `rw` for the key or prefix.
 	RetryQueuedCalls(context.Context, *RetryQueuedCallsRequest) (*RetryQueuedCallsResponse, error)
-	// Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+	// Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+	// response. Needs `rw` for the key or prefix.
 	//
 	// - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
 	DiscardQueuedCalls(context.Context, *DiscardQueuedCallsRequest) (*DiscardQueuedCallsResponse, error)
@@ -3687,7 +3688,8 @@ type InboxServiceHandler interface {
 	// Gives a key's stopped or retrying call new attempts at once, or queues a rejected call again. With a prefix, retries
 	// one page of the stopped and retrying calls under it. Needs `rw` for the key or prefix.
 	RetryQueuedCalls(context.Context, *RetryQueuedCallsRequest) (*RetryQueuedCallsResponse, error)
-	// Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+	// Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+	// response. Needs `rw` for the key or prefix.
 	//
 	// - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
 	DiscardQueuedCalls(context.Context, *DiscardQueuedCallsRequest) (*DiscardQueuedCallsResponse, error)

@@ -12,8 +12,11 @@ export async function eraseActor(
   options?: CallOptions,
 ): Promise<ErasedActor> {
   try {
-    const { hadState, alarms, ids } = await client.eraseActor(request, callOf(options));
-    return { hadState, alarms, ids };
+    const { hadState, alarms, ids, queuedCalls } = await client.eraseActor(
+      request,
+      callOf(options),
+    );
+    return { hadState, alarms, ids, ...(queuedCalls && { queuedCalls }) };
   } catch (cause) {
     if (!isUnknownMethod(cause)) throw cause;
     const problem = "eraseActor: the node is of an older release";

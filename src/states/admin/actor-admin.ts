@@ -198,8 +198,8 @@ export class ActorAdmin {
     const { response } = await this.#askOwner(actor, eraseOwnedActor, request, async (writer) => ({
       response: await eraseUntilEmpty(rows, writer),
     }));
-    const { hadState = false, alarms = 0, ids = 0 } = response ?? {};
-    return { hadState, alarms, ids };
+    const { hadState = false, alarms = 0, ids = 0, queuedCalls } = response ?? {};
+    return { hadState, alarms, ids, ...(queuedCalls && { queuedCalls }) };
   }
 
   async #withActor<T>(
@@ -268,9 +268,10 @@ export class ActorAdmin {
  */
 async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promise<ErasedActor> {
   const total = { hadState: false, alarms: 0, ids: 0 };
-  for (;;) {
-    const { foundRows, hadState, alarms, ids } = await rows.erase(writer);
-    if (!foundRows) return total;
+  for (let queuedCalls = 0; ;) {
+    const { foundRows, hadState, alarms, ids, ...pass } = await rows.erase(writer);
+    queuedCalls += pass.queuedCalls ?? 0;
+    if (!foundRows) return { ...total, ...(queuedCalls > 0 && { queuedCalls }) };
     total.hadState ||= hadState;
     total.alarms += alarms;
     total.ids += ids;

@@ -91,7 +91,7 @@ export class ActorRows {
   async erase(writer: ActorWriter): Promise<Erasure> {
     const calls = (await this.options.inbox?.erase(this.key, this.operation.limits())) ?? 0;
     try {
-      return await this.#purgeRows(writer);
+      return { ...(await this.#purgeRows(writer)), ...(calls > 0 && { queuedCalls: calls }) };
     } catch (error) {
       if (calls === 0) throw error;
       throw new HedgerowError("outcome_unknown", messageOf(error), { cause: error });

@@ -592,7 +592,7 @@ class AsyncCluster:
             if missing := missing_erasure_error(error):
                 raise missing from None
             raise
-        return ErasedActor(erased.had_state, erased.alarms, erased.ids)
+        return ErasedActor(erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
 
     async def broadcast(
         self,

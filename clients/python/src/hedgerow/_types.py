@@ -190,6 +190,8 @@ class ErasedActor:
     """Number of erased alarms."""
     ids: int
     """Number of erased results of calls with an id."""
+    queued_calls: int = 0
+    """Number of deleted queued calls. Nodes before 0.11.0 do not count them."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8176,7 +8176,8 @@ class InboxService(Protocol):
 
     async def discard_queued_calls(self, request: DiscardQueuedCallsRequest, ctx: RequestContext[DiscardQueuedCallsRequest, DiscardQueuedCallsResponse], /) -> DiscardQueuedCallsResponse:
         """
-        Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+        Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+        response. Needs `rw` for the key or prefix.
 
         - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
         """
@@ -8344,7 +8345,8 @@ class InboxServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DiscardQueuedCallsResponse:
         """
-        Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+        Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+        response. Needs `rw` for the key or prefix.
 
         - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
         """
@@ -8392,7 +8394,8 @@ class InboxServiceSync(Protocol):
 
     def discard_queued_calls(self, request: DiscardQueuedCallsRequest, ctx: RequestContext[DiscardQueuedCallsRequest, DiscardQueuedCallsResponse], /) -> DiscardQueuedCallsResponse:
         """
-        Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+        Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+        response. Needs `rw` for the key or prefix.
 
         - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
         """
@@ -8558,7 +8561,8 @@ class InboxServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DiscardQueuedCallsResponse:
         """
-        Deletes one or all of a key's calls. None of these calls takes effect after the response. Needs `rw` for the key.
+        Deletes one or all of a key's calls, or chosen calls under a prefix. None of these calls takes effect after the
+        response. Needs `rw` for the key or prefix.
 
         - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
         """

@@ -38,12 +38,14 @@ const LAST_RESULTS_MS = 1_000;
 /** A joining member that is older than this many milliseconds has run without this node. A new node joins sooner. */
 const NEW_MEMBER_MS = 5_000;
 
-/** How a node treats attached processes. Both are false except on a temporary store. */
+/** How a node treats attached processes. All are false except in development and tests. */
 export interface AttachMode {
   /** Whether the node is complete without a process, so reports miss none. */
   readonly isOptional: boolean;
   /** Whether a process adds its state prefixes by attaching, which trims the history of keys under them. */
   readonly addsPrefixes: boolean;
+  /** Whether the state prefixes of a process get the SQL functions that queue their calls. */
+  readonly addsQueueFunctions?: boolean;
 }
 
 /**
@@ -114,11 +116,14 @@ export class AttachServer {
   ): Promise<void> {
     const named = stateHandlers?.handlers ?? [];
     const known = this.#statePrefixes;
-    if (known === null || named.every(({ prefix }) => known.includes(prefix))) return;
+    if (known === null) return;
     const { statePrefixes } = this.node.log;
-    if (!this.mode.addsPrefixes) return await statePrefixes.refresh(call);
-    const prefixes = new Set(named.map(({ prefix }) => prefix));
-    await statePrefixes.add([...prefixes], { ...call, trimHistory: true });
+    const prefixes = [...new Set(named.map(({ prefix }) => prefix))];
+    if (!prefixes.every((prefix) => known.includes(prefix))) {
+      if (this.mode.addsPrefixes) await statePrefixes.add(prefixes, { ...call, trimHistory: true });
+      else await statePrefixes.refresh(call);
+    }
+    if (this.mode.addsQueueFunctions) await this.node.inboxAdmin.addFunctions(statePrefixes.all());
   }
 
   attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {

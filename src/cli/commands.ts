@@ -359,10 +359,10 @@ export const COMMANDS: Commands = {
           load: () => import("./inbox/retry-all.ts"),
         },
         discard: {
-          summary: "delete one or all of an actor's queued calls",
+          summary: "delete queued calls of one actor or of a prefix",
           details:
-            "Deletes one or all of an actor's queued calls. This cannot be undone. Give either ID or --all.",
-          examples: ["inbox discard subs/1 --all"],
+            "Deletes queued calls. This cannot be undone. Give KEY with either ID or --all, or give --prefix.",
+          examples: ["inbox discard subs/1 --all", "inbox discard --prefix subs/ --method strat"],
           load: () => import("./inbox/discard.ts"),
         },
       },
@@ -432,7 +432,7 @@ export const COMMANDS: Commands = {
         inbox: {
           summary: "print the SQL of a PostgreSQL function that queues calls to actors",
           details:
-            "Prints the SQL that creates the table of queued calls, and a function with which your own transactions call the actors of a prefix. The command itself changes nothing: pipe its output into psql. Then grant your service's role USAGE on the schema and EXECUTE on the function.",
+            "Prints the SQL that creates the table of queued calls, and a function with which your own transactions call the actors of a prefix. Nodes with --inbox do this themselves if they may change tables. The command changes nothing: pipe its output into psql. Then grant your service's role USAGE on the schema and EXECUTE on the function.",
           load: () => import("./commands/schema-inbox.ts"),
         },
       },

@@ -24,6 +24,8 @@ export interface OpenOptions extends TableNames {
   readonly migrates?: boolean | undefined;
   /** Lock name of the node's cluster. A node that gives it must call `Store.shareConnections`. Default: no node asks. */
   readonly clusterName?: string | undefined;
+  /** The items of a node's flag `--inbox`, for which the store creates functions. Needs `migrates`. Default: none. */
+  readonly inbox?: readonly string[] | undefined;
   /** Ends the opening with `canceled`. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -57,6 +57,9 @@ const CALLS = {
     retry: "inbox_admin",
     retryPage: "inbox_admin",
     discard: "inbox_admin",
+    discardAmong: "inbox_admin",
+    findProblems: "inbox_admin",
+    addFunctions: "inbox_admin",
   },
 } as const;
 

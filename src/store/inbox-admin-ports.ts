@@ -1,6 +1,6 @@
 import type { CallOptions } from "../runtime/runtime.ts";
 
-/** An operator's calls on the table of queued calls. All but `exists` fail if the database has no such table. */
+/** An operator's calls on the table of queued calls. Those that read or change calls fail if the database has no such table. */
 export interface InboxAdminStore {
   exists(options?: CallOptions): Promise<boolean>;
   /** Counts under each of the `own` prefixes, and outside both lists. Reads a bounded part of a large table. */
@@ -20,6 +20,19 @@ export interface InboxAdminStore {
   ): Promise<RetriedCalls>;
   /** Deletes the call with this id. null: all calls of the key. Returns their number. */
   discard(key: string, id: string | null, options?: CallOptions): Promise<number>;
+  /** Deletes the calls with these ids whose keys have the prefix. Returns their number. */
+  discardAmong(prefix: string, ids: readonly string[], options?: CallOptions): Promise<number>;
+  /** How the functions and grants differ from this node's flag `--inbox`. Changes nothing. */
+  findProblems(options?: CallOptions): Promise<InboxProblem[]>;
+  /** Creates the functions of these prefixes, without grants. Logs a failure, and never rejects. */
+  addFunctions(prefixes: readonly string[]): Promise<void>;
+}
+
+export interface InboxProblem {
+  readonly problem: string;
+  readonly fix: string;
+  /** Whether all callers of the flag can still queue calls. */
+  readonly isWarning: boolean;
 }
 
 export interface InboxCounts {

@@ -1,9 +1,10 @@
 // `hedgerow inbox` and the runbook's section on it, and the queued calls in doctor, export and the metrics.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
+import { runProgram } from "../../src/cli/program.ts";
 import type { Finding } from "../../src/observe/finding.ts";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { cli } from "../kit/cli/cli-kit.ts";
+import { cli, cliKit } from "../kit/cli/cli-kit.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
 import { INBOX, inboxDatabase } from "../kit/postgres/inbox-database.ts";
 import { findPostgres } from "../kit/postgres/server.ts";
@@ -88,6 +89,66 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
     expect(await database.owner(`SELECT FROM ${INBOX} WHERE stopped`)).toHaveLength(0);
   });
 
+  test("discard deletes the calls of a prefix or of one method only with --prefix, and only those that it has counted", async () => {
+    const database = await inboxDatabase();
+    await database.createInbox("subs/");
+    const { url, node } = await startWithTokens(database.url, {
+      shards: 3,
+      actors: [Subscription],
+    });
+    await database.owner(`INSERT INTO ${INBOX} (key, message, stopped)
+      SELECT 'subs/' || n, '{"method":"pya","args":[]}', true FROM generate_series(1, 2100) AS n
+      UNION ALL VALUES ('subs/2', '"no call"', true), ('tubs/1', '{"method":"pya","args":[]}', true)`);
+    await database.queue("subs/1", '{"method":"pay","args":[4]}');
+    const { run, json } = operatorAt(url);
+    expect(await run("inbox discard subs/ --all")).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("give it as --prefix"),
+    });
+
+    const answering = async (key: string) => {
+      const env = { HEDGEROW_SERVER: url, HEDGEROW_TOKEN: TOKENS.rw };
+      const { context, written } = cliKit(
+        "inbox discard --prefix subs/ --method pya".split(" "),
+        env,
+      );
+      const takeKeys = (take: (typed: string) => void) => {
+        void database.queue("subs/2", '{"method":"pya","args":[]}').then(() => take(key));
+        return () => {};
+      };
+      return { code: await runProgram({ ...context, takeKeys }), ...written };
+    };
+    const refused = await answering("n");
+    expect(refused.code).toBeGreaterThan(0);
+    expect(refused.stderr).toStartWith(
+      'Discard 2100 queued calls of the method "pya" under "subs/"?',
+    );
+    expect((await answering("y")).stdout).toStartWith("discarded 2101 queued calls");
+    await until("the call behind a discarded one has run", () => node.getEntry("subs/1"));
+    expect(await json("inbox discard --prefix subs/ --yes")).toMatchObject({ discarded: 2 });
+    expect(await database.rows()).toMatchObject([{ key: "tubs/1" }]);
+  });
+
+  test("an erasure counts the queued calls that it deletes, with and without a service", async () => {
+    for (const options of [{ actors: [Subscription] }, { statePrefixes: ["subs/"] }]) {
+      const database = await inboxDatabase();
+      await database.createInbox("subs/");
+      const { url, node } = await startWithTokens(database.url, { shards: 3, ...options });
+      await until("the node leads", () => node.isLeader);
+      await database.owner(`INSERT INTO ${INBOX} (key, message, stopped)
+        SELECT 'subs/' || n % 3, '0', true FROM generate_series(1, 9) AS n`);
+      const { run, json } = operatorAt(url);
+      expect(await run("actor erase subs/0")).toEqual({
+        code: 0,
+        stdout: 'erased "subs/0": no state, 0 alarms and 0 ids, and 3 queued calls\n',
+        stderr: "",
+      });
+      expect(await json("actor erase subs/1")).toMatchObject({ queuedCalls: 3 });
+      expect(await node.eraseActor("subs/2")).toMatchObject({ queuedCalls: 3 });
+      expect(await node.eraseActor("subs/2")).toEqual({ hadState: false, alarms: 0, ids: 0 });
+    }
+  });
+
   test("doctor, export and the metrics name the calls in trouble, and doctor a missing right", async () => {
     const { url, database } = await startTroubledCalls();
     const { run, findings, scrape, untilCounted } = operatorAt(url);
@@ -138,6 +199,14 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
       [`discard subs/1 ${ids.stopped} --all`, "give either ID or --all"],
       ["discard subs/1 7", "not a UUID"],
       [`discard subs/1 ${ids.neighbor}`, "has no call with this id"],
+      ["discard", "KEY is missing"],
+      ["discard --prefix= --yes", "give a prefix"],
+      ["discard --prefix subs/ --method= --yes", "give a method's name"],
+      ["discard subs/1 --prefix subs/ --yes", "leave out KEY"],
+      ["discard subs/1 --all --method pay", "need --prefix"],
+      ["discard --prefix subs/", "would discard 5 queued calls .* confirm with --yes"],
+      ["discard --prefix subs/ --yes", "write access", TOKENS.ro],
+      ["discard --prefix subs/ --yes", "shop", TOKENS.scope],
       ["retry subs/1 ", "ID is empty"],
       ["calls ", "empty"],
       ["retry-all ", "PREFIX is empty"],

@@ -1,6 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { scopePrefixProblem } from "../../http/access/scope.ts";
 import { statePrefixesProblem } from "../../keys/state-prefixes/prefix-checks.ts";
+import { queueFunctionName } from "../../portable/queue-function-name.ts";
 import { command } from "../command.ts";
 import { PREFIX_SQL_FLAGS, printStatement, requireStore } from "./prefix-sql.ts";
 
@@ -8,11 +9,11 @@ import { PREFIX_SQL_FLAGS, printStatement, requireStore } from "./prefix-sql.ts"
 export default command({
   operands: {
     PREFIX: "state prefix of the actors that the function may call, such as subscriptions/",
-    FUNCTION:
-      "name of the function in the schema of the tables, such as call_subscription; or SCHEMA.NAME",
+    "[FUNCTION]":
+      "name of the function in the schema of the tables, or SCHEMA.NAME; default: the name that nodes give it, such as queue_subscriptions",
   },
   flags: PREFIX_SQL_FLAGS,
-  async run({ stdout }, flags, [prefix = "", name = ""]) {
+  async run({ stdout }, flags, [prefix = "", given]) {
     const { adapter, url, tables } = requireStore(flags);
     if (adapter.inboxStatement === undefined) {
       const fix = "call the actor with an id after your commit, and retry until that succeeds";
@@ -21,6 +22,7 @@ export default command({
     // The right to call the function equals the scope `call:PREFIX*`.
     const problem = statePrefixesProblem([prefix]) ?? scopePrefixProblem(prefix);
     if (problem !== null) throw usageError(problem);
+    const name = given ?? queueFunctionName(prefix);
     printStatement(stdout, await adapter.inboxStatement(url, { prefix, name, tables }), flags.json);
   },
 });

@@ -49,6 +49,10 @@ export default command({
       shards: SERVE_FLAGS.shards,
       placement: SERVE_FLAGS.placement,
       statePrefix: SERVE_FLAGS.statePrefix,
+      inbox: {
+        ...SERVE_FLAGS.inbox,
+        help: "on PostgreSQL, let a further role queue calls to the actors of a prefix, as in subs/=billing; without this flag, each state prefix gets its SQL function for the role of --store",
+      },
       attach: {
         ...SERVE_FLAGS.attach,
         help: "let services attach to the nodes, and lead, own keys and handle messages in their place; on the temporary database, services can attach without --attach, --shards and --state-prefix",

@@ -1,5 +1,5 @@
 import { HedgerowError, usageError } from "../../errors.ts";
-import { mayHavePassword, NO_STORE } from "../../store/open.ts";
+import { findAdapter, mayHavePassword, NO_STORE } from "../../store/open.ts";
 import { type Environment, environmentName } from "../flag.ts";
 import { SERVE_FLAGS, type ServeConfig } from "../flags.ts";
 
@@ -22,6 +22,7 @@ type SharedByNodes = Pick<
 > &
   Readonly<Record<"peerPort" | "lease" | "spillMemory" | "spillDisk", number>> & {
     readonly isStoreTemporary?: boolean;
+    readonly inbox?: readonly string[];
   };
 
 /** All listeners use the loopback address, so other machines cannot reach the cluster. */
@@ -89,6 +90,8 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...["--keep-age", shared.keepAge === null ? "" : `${shared.keepAge}ms`],
     ...["--shards", shared.shards?.toString() ?? "", "--placement", shared.placement],
     ...shared.statePrefix.map((prefix) => `--state-prefix=${prefix}`),
+    ...(shared.inbox ?? []).map((item) => `--inbox=${item}`),
+    ...(findAdapter(shared.store)?.inboxStatement ? ["--queue-functions"] : []),
     ...(shared.attach ? ["--attach"] : []),
     ...(shared.isStoreTemporary ? ["--temporary-store"] : []),
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],

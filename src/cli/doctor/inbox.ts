@@ -1,6 +1,10 @@
 import type { FullClient } from "../../client/protocol-client.ts";
 import { HedgerowError } from "../../errors.ts";
-import type { QueuedCallCounts, QueuedCallStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  CountQueuedCallsResponse,
+  QueuedCallCounts,
+  QueuedCallStatus,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
 import { LATE_SECONDS } from "../../states/inbox/admin/listed-call.ts";
 import { type ServerChoice, withClient } from "../client.ts";
@@ -10,7 +14,7 @@ import { lacksInboxService } from "../inbox/older-nodes.ts";
 
 const TIMEOUT_MS = 5_000;
 
-/** Checks that queued calls take effect. A database without an inbox has no findings. */
+/** Checks that services can queue calls, and that those take effect. A cluster without queued calls has no findings. */
 export async function checkInbox(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
   const calls = { ...choice, timeout: TIMEOUT_MS, once: true };
   try {
@@ -19,6 +23,7 @@ export async function checkInbox(context: CliContext, choice: ServerChoice): Pro
     if (lacksInboxService(error)) return [];
     // For example, the nodes lack their rights on the table. They then deliver no call.
     if (HedgerowError.is(error, "store_failed")) {
+      if (!error.message.includes("permission denied")) return [failedBy("inbox", error)];
       const fix = "the nodes' role needs SELECT, UPDATE and DELETE on the inbox";
       return [failed("inbox", error.message, fix)];
     }
@@ -27,8 +32,17 @@ export async function checkInbox(context: CliContext, choice: ServerChoice): Pro
 }
 
 async function readFindings(client: FullClient): Promise<Finding[]> {
-  const { hasInbox, prefixes, unserved } = await client.countQueuedCalls({});
-  if (!hasInbox) return [];
+  const counts = await client.countQueuedCalls({ askProblems: true });
+  const setup = counts.problems.map(({ problem, fix, isWarning }) =>
+    isWarning ? passed("inbox", `warning: ${problem}: ${fix}`) : failed("inbox", problem, fix),
+  );
+  return counts.hasInbox ? [...setup, ...(await checkCalls(client, counts))] : setup;
+}
+
+async function checkCalls(
+  client: FullClient,
+  { prefixes, unserved }: CountQueuedCallsResponse,
+): Promise<Finding[]> {
   const problems = (await Promise.all(prefixes.map((each) => readProblems(client, each)))).flat();
   if (unserved?.waiting) {
     const problem = `${waitingText(unserved)} waiting under no state prefix of any cluster, the oldest ${oldestText(unserved)}`;

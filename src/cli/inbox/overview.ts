@@ -39,7 +39,7 @@ export default command({
         await printCalls(context, pages, none);
       } else {
         context.stderr.write(
-          'the database has no inbox: on PostgreSQL, create one with "hedgerow schema inbox"\n',
+          'the database has no inbox: on PostgreSQL, give the nodes --inbox, and "hedgerow doctor" then names what they lack\n',
         );
       }
     }),

@@ -145,7 +145,7 @@ ${clusterVariables(config, names)}
               value: 768MiB
 ${SPILL_MEMORY_VARIABLE}
 ${clientVariables(config)}
-${shardsVariable(config)}${statePrefixVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
+${shardsVariable(config)}${actorVariables(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
 ${port("peer", PORTS.peer)}
 ${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
 ${startupProbe("http")}
@@ -259,13 +259,17 @@ function shardsVariable({ shards }: ManifestConfig): string {
 `;
 }
 
-function statePrefixVariable({ statePrefix }: ManifestConfig): string {
-  if (statePrefix.length === 0) return "";
+function listVariable(name: string, items: readonly string[]): string {
+  if (items.length === 0) return "";
   // Kubernetes would expand `$(NAME)`, and turns `$$` into `$`.
-  const value = statePrefix.join(",").split("$").join("$$");
-  return `            - name: HEDGEROW_STATE_PREFIX
+  const value = items.join(",").split("$").join("$$");
+  return `            - name: ${name}
               value: ${JSON.stringify(value)}
 `;
+}
+
+function actorVariables({ statePrefix, inbox }: ManifestConfig): string {
+  return listVariable("HEDGEROW_STATE_PREFIX", statePrefix) + listVariable("HEDGEROW_INBOX", inbox);
 }
 
 function clusterVariables(config: ManifestConfig, names: Names): string {

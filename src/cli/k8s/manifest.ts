@@ -72,6 +72,10 @@ function checkMode(flags: ManifestFlags): void {
       "--state-prefix does not fit --mode library: pass the option actors or keyStates to Hedgerow.start",
     );
   }
+  if (flags.inbox.length > 0)
+    throw usageError(
+      "--inbox does not fit --mode library: pass the option inbox to Hedgerow.start",
+    );
   if (grpc) {
     throw usageError(
       "--grpc does not fit --mode library, which has no listener for gRPC: leave it out",
@@ -86,15 +90,16 @@ function checkMode(flags: ManifestFlags): void {
 
 /** Throws `invalid_argument` for flags that contradict the store. `--store-secret` has priority over HEDGEROW_STORE. */
 function checkStore(
-  { store, storeSecret, rootCert }: ManifestFlags,
+  { store, storeSecret, rootCert, inbox }: ManifestFlags,
   argv: readonly string[],
 ): void {
   if (storeSecret !== null && argv.some((word) => /^--store(=|$)/.test(word))) {
     throw usageError("--store-secret and --store both name the database: give one of them");
   }
-  if (rootCert !== null && storeSecret === null && !postgres.owns(store)) {
+  const ofPostgres = rootCert !== null ? "--root-cert" : inbox.length > 0 ? "--inbox" : null;
+  if (ofPostgres !== null && storeSecret === null && !postgres.owns(store)) {
     throw usageError(
-      "--root-cert is for PostgreSQL: give --store postgres://... or --store-secret NAME, too",
+      `${ofPostgres} is for PostgreSQL: give --store postgres://... or --store-secret NAME, too`,
     );
   }
 }

@@ -1,4 +1,5 @@
 import { version } from "../../../package.json";
+import { inboxList } from "../../node/options/inbox-setting.ts";
 import { inSection } from "../../node/options/setting.ts";
 import {
   findAdapter,
@@ -133,6 +134,10 @@ export const MANIFEST_FLAGS = {
     statePrefix: {
       ...values.statePrefixList,
       help: "make each key with this prefix an actor, which has a stored state and timers. Without --shards, the pods use the cluster's number of shards, or 251 in a new cluster, and --mode defaults to attach",
+    },
+    inbox: {
+      ...inboxList,
+      help: "on PostgreSQL, let a role queue calls to the actors of a prefix, as in subs/=billing; the nodes create the SQL function",
     },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {

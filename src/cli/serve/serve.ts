@@ -45,6 +45,11 @@ export default command({
         hidden: true,
         help: "the parent process deletes the store at its end, so attached processes need no flags",
       },
+      queueFunctions: {
+        ...values.SWITCH,
+        hidden: true,
+        help: "create the SQL function of each state prefix, as dev does",
+      },
     }),
   },
   warn: (context, config, warning) => stderrLog(context, config).warn(warning),
@@ -55,7 +60,8 @@ export default command({
     if (stdin !== null && isolation !== undefined)
       void runNodeCommands(stdin, isolation).then(ended.resolve, ended.resolve);
     try {
-      await serve(context, config, { ended, isolation, isStoreTemporary: config.temporaryStore });
+      const { temporaryStore: isStoreTemporary, queueFunctions: addsQueueFunctions } = config;
+      await serve(context, config, { ended, isolation, isStoreTemporary, addsQueueFunctions });
     } finally {
       await stdin?.cancel(); // an open reader would keep the process
     }
@@ -82,6 +88,8 @@ export interface TestNodeHooks {
 interface Controls extends Partial<TestNodeHooks> {
   readonly ended: End;
   readonly isolation?: Isolation | undefined;
+  /** Whether each state prefix gets the SQL function that queues its calls, also without `--inbox`. */
+  readonly addsQueueFunctions: boolean;
 }
 
 /** Runs a node for another command, until `context.stop` aborts. */
@@ -90,7 +98,7 @@ export function runNode(
   config: ServeConfig,
   hooks: TestNodeHooks,
 ): Promise<void> {
-  return serve(context, config, { ...hooks, ended: endOf(context) });
+  return serve(context, config, { ...hooks, ended: endOf(context), addsQueueFunctions: true });
 }
 
 function endOf({ stop }: CliContext): End {
@@ -110,7 +118,14 @@ function stderrLog({ runtime, stderr }: CliContext, config: ServeConfig): Logger
 async function serve(
   context: CliContext,
   given: ServeConfig,
-  { ended, isolation, onServing, testRoutesOf, isStoreTemporary = false }: Controls,
+  {
+    ended,
+    isolation,
+    onServing,
+    testRoutesOf,
+    isStoreTemporary = false,
+    addsQueueFunctions,
+  }: Controls,
 ): Promise<void> {
   const { clock } = context.runtime;
   const isAttachSet = Boolean(context.environment.HEDGEROW_ATTACH);
@@ -128,7 +143,7 @@ async function serve(
   for (const warning of variableWarnings(context.environment, known)) logger.warn(warning);
   warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
-  const createAttachServer = await loadAttachServer(config, attachMode);
+  const createAttachServer = await loadAttachServer(config, { ...attachMode, addsQueueFunctions });
   let statePrefixes: Core["statePrefixes"] = null;
   const sidecar = await openSidecar(config, started.promise, {
     runtime: context.runtime,
@@ -170,6 +185,7 @@ async function serve(
   statePrefixes = node.core.statePrefixes;
   started.resolve(node);
   closing.defer(() => node.stop());
+  if (addsQueueFunctions) await node.core.inboxAdmin.addFunctions(statePrefixes?.all() ?? []);
 
   // Drains the listeners before the node stops, so a load balancer sends calls to other nodes instead of getting
   // rejections. The node's stop ends calls that take longer, for example because of a silent store.

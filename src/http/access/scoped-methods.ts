@@ -72,7 +72,11 @@ export const SCOPED_METHODS: {
   eraseActor: { key: writes },
   listQueuedCalls: { ...keyOrPrefix("read") },
   retryQueuedCalls: { ...keyOrPrefix("write") },
-  discardQueuedCalls: { key: writes },
+  discardQueuedCalls: {
+    key: (scope, key, { prefix }) =>
+      key === "" && prefix ? null : scope.nameRefusal("write", key),
+    prefix: (scope, prefix) => (prefix ? scope.prefixRefusal("write", prefix) : null),
+  },
   publish: { messages: each((scope, { topic }) => scope.nameRefusal("write", topic)) },
   subscribe: { topic: reads },
   acquireLock: { name: holdsLock },

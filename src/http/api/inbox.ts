@@ -18,9 +18,10 @@ export function inboxRoutes(
     ...callerOf(call),
   });
   return [
-    serve(countQueuedCalls, async (_, call) => {
+    serve(countQueuedCalls, async ({ askProblems }, call) => {
       const counts = await parts.inboxAdmin.count(call);
-      return { hasInbox: counts !== null, ...counts };
+      const problems = askProblems ? await parts.inboxAdmin.findProblems(call) : [];
+      return { hasInbox: counts !== null, ...counts, problems };
     }),
     serve(listQueuedCalls, (request, call) => parts.inboxAdmin.list(request, call)),
     serve(retryQueuedCalls, async (request, call) => {
@@ -32,7 +33,11 @@ export function inboxRoutes(
       return await parts.inboxAdmin.retry(request, call);
     }),
     serve(discardQueuedCalls, async (request, call) => {
-      parts.logger.warn("a client asks to discard queued calls", fieldsOf(request, call));
+      const { prefix, ids } = request;
+      parts.logger.warn("a client asks to discard queued calls", {
+        ...fieldsOf(request, call),
+        ...(prefix && { prefix: prefix.slice(0, MAX_NAME_BYTES), calls: ids.length }),
+      });
       return { discarded: await parts.inboxAdmin.discard(request, call) };
     }),
   ];

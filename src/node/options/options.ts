@@ -19,7 +19,7 @@ import { DEFAULT_STREAM_LIMITS } from "../../peers/link/limits.ts";
 import { checkedPrefixes } from "../../portable/checked-prefixes.ts";
 import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
-import { NO_STORE } from "../../store/open.ts";
+import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { spanner } from "../../store/spanner/adapter.ts";
 import { PASSIVE_HANDLERS, passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
@@ -194,6 +194,11 @@ export interface HedgerowOptions {
    * already, and with `invalid_argument` if it overlaps another.
    */
   readonly statePrefixes?: readonly string[] | undefined;
+  /**
+   * The roles of PostgreSQL that may queue calls for a prefix of actors, each as `PREFIX=ROLE`. With `["subs/=billing"]` the
+   * node creates the SQL function `queue_subs`, and grants it to `billing`. It logs a missing role or right, and still starts.
+   */
+  readonly inbox?: readonly string[] | undefined;
   /**
    * Sends HTTP requests to the owner of their key. Clients connect to `listen` of any node, and the owner's
    * application gets the request at `to`. Addresses are `host:port`. Without a host, `listen` uses all interfaces, and
@@ -555,6 +560,7 @@ export function checkOptions(options: HedgerowOptions) {
   }
   const { data } = parsed;
   if (data.hedgePeers) checkHedgePeers(data);
+  if (data.inbox.length > 0) checkInbox(data);
   const statePrefixes = statePrefixesOf(data);
   const { sharder, maxMessage: maxMessageBytes, maxStreams, syncInterval: syncIntervalMs } = data;
   return {
@@ -600,6 +606,17 @@ function checkHedgePeers({ store, listen, network }: GivenOptions): void {
   if (listen && network === undefined) return;
   const other = listen ? "network" : "listen: false";
   throw usageError(`${option}: Go nodes need a peer port of this node's own: leave out ${other}`);
+}
+
+/** Throws `invalid_argument` unless the store can queue calls. */
+function checkInbox({ store, logTable }: GivenOptions): void {
+  const option = "inbox (--inbox)";
+  if (findAdapter(store)?.inboxStatement === undefined)
+    throw usageError(
+      `${option}: only PostgreSQL has queued calls: give such a store, or leave it out`,
+    );
+  if (logTable === null)
+    throw usageError(`${option}: states are kept in the log table, and there is none: name one`);
 }
 
 /** Throws `invalid_argument` for an option that has no effect on a passive node. */

@@ -2,6 +2,7 @@ import { PLACEMENTS } from "../../owners/sharding.ts";
 import { DEFAULT_KEY_HEADER, headerOrQuery, parseKeySources } from "../../router/key-source.ts";
 import { COMPRESSIONS } from "../../spill/limits.ts";
 import { DEFAULT_LIMITS } from "../config.ts";
+import { inboxList } from "./inbox-setting.ts";
 import { inSection, type Setting } from "./setting.ts";
 import * as kinds from "./setting-kinds.ts";
 
@@ -190,6 +191,12 @@ export const SETTINGS = {
       ...kinds.statePrefixList,
       option: "statePrefixes",
       help: 'make each key with this prefix an actor. Its older versions then stay for only a minute by default. The cluster remembers the prefix until "hedgerow states remove". Without --shards, the node uses the cluster\'s number of shards, or 251 in a new cluster, and also turns on --attach unless you give --route or an --on-... URL',
+    },
+    inbox: {
+      ...inboxList,
+      option: "inbox",
+      isShared: true,
+      help: "on PostgreSQL, create the SQL function with which a role queues calls to the actors of a prefix in its own transactions: subs/=billing grants queue_subs to billing. Repeat the prefix for a further role. The node never revokes a grant",
     },
     route: {
       ...kinds.optionalListenAddress,

@@ -3,6 +3,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import type { OpenOptions } from "../adapter.ts";
 import { databaseId, timeLeft } from "../calls.ts";
 import type { Store } from "../ports.ts";
+import { rolesByPrefix } from "../queue-grants.ts";
 import { parseAddress } from "./connection/address.ts";
 import { BackgroundMigration } from "./schema/background-migration.ts";
 import { ConnectionPool } from "./connection/connection-pool.ts";
@@ -13,6 +14,7 @@ import type { LaneName } from "./connection/lane-limits.ts";
 import { openPool } from "./connection/open-pool.ts";
 import { fixedBudget } from "./connection/pool-size.ts";
 import { InboxGuard } from "./inbox/inbox-guard.ts";
+import { InboxSetup } from "./inbox/inbox-setup.ts";
 import { PostgresInbox } from "./inbox/postgres-inbox.ts";
 import { postgresLocks } from "./lock.ts";
 import { postgresLog } from "./keys/log.ts";
@@ -69,6 +71,8 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   const guard = new InboxGuard(users, tables.inbox);
   const log = { reads: lane("reads", guard), writes: lane("writes", guard) };
   const inbox = logTable === "" ? undefined : new PostgresInbox(log, tables);
+  const setup = inboxSetup(connector, lane("reads"), tables, options, pool.closed);
+  if (inbox !== undefined && options.migrates === true) await setup.start();
   return {
     lock: postgresLocks(ownWriter, new GuardedWriter(users, tables), tables),
     settings,
@@ -78,7 +82,7 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
         : { ...postgresLog(log, tables, order), timeline: connector.servers.timeline },
     semaphores: logTable === "" ? null : postgresSemaphores(log, tables),
     inbox,
-    inboxAdmin: inbox && postgresInboxAdmin(log, tables, inbox),
+    inboxAdmin: inbox && postgresInboxAdmin(log, tables, inbox, setup),
     shards: (lockName) => postgresShards(ownWriter, tables, lockName),
     servers: serverHistory(connector, own),
     shareConnections,
@@ -128,6 +132,7 @@ export async function applySchema(
   const connector = connectorOf(options);
   const lane = standaloneLane(connector);
   const rest = timeLeft(options.runtime.clock, call);
+  const ended = new AbortController();
   try {
     const { catalog, created } = await createMissingTables(
       lane,
@@ -138,11 +143,27 @@ export async function applySchema(
     connector.reader.expectsTables = true;
     const added = created.map((table) => `table ${table}`);
     if (options.logTable === "") return added;
-    const migration = new Migration(lane, qualifyTables(options, catalog.schema), connector.logger);
-    return (await migration.run(rest())) ? [...added, `order of ${options.logTable}`] : added;
+    const tables = qualifyTables(options, catalog.schema);
+    const hasMigrated = await new Migration(lane, tables, connector.logger).run(rest());
+    if (catalog.inbox !== undefined)
+      await inboxSetup(connector, lane, tables, options, ended.signal).start();
+    return hasMigrated ? [...added, `order of ${options.logTable}`] : added;
   } finally {
+    ended.abort();
     await lane.close();
   }
+}
+
+function inboxSetup(
+  connector: Connector,
+  reads: ConnectionLane,
+  tables: Tables,
+  { inbox = [], clusterName = "" }: PostgresOptions,
+  closed: AbortSignal,
+): InboxSetup {
+  const openLane = () => standaloneLane(connector);
+  const wanted = { flagged: rolesByPrefix(inbox), cluster: clusterName };
+  return new InboxSetup({ ...wanted, tables, reads, openLane, logger: connector.logger, closed });
 }
 
 export function connectorOf(options: PostgresOptions): Connector {

@@ -11,11 +11,14 @@ import type { StatePrefixes } from "../../../keys/state-prefixes/state-prefixes.
 import { checkKey } from "../../../limits.ts";
 import type { CallOptions, Clock } from "../../../runtime/runtime.ts";
 import { timeLeft } from "../../../store/calls.ts";
-import type { InboxAdminStore, InboxCounts } from "../../../store/inbox-admin-ports.ts";
+import type {
+  InboxAdminStore,
+  InboxCounts,
+  InboxProblem,
+} from "../../../store/inbox-admin-ports.ts";
 import { maybeChangedCallsError, mayHaveWritten } from "../../admin/unknown-outcomes.ts";
-import { callToWire, formatPosition, parsePosition } from "./listed-call.ts";
+import { callToWire, formatPosition, MAX_PAGE_CALLS, parsePosition } from "./listed-call.ts";
 
-const MAX_PAGE_CALLS = 1_000;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 interface InboxAdminOptions {
@@ -44,6 +47,16 @@ export class InboxAdmin {
       const foreign = (await prefixes.foreign.read(rest())).map(({ prefix }) => prefix);
       return await store.count(prefixes.all(), foreign, rest());
     });
+  }
+
+  /** How the SQL functions and their grants differ from this node's flag `--inbox`. */
+  async findProblems(call: CallOptions): Promise<InboxProblem[]> {
+    return (await this.options.store?.findProblems(call)) ?? [];
+  }
+
+  /** Creates the SQL functions of these state prefixes, for a node in development. Never rejects. */
+  async addFunctions(prefixes: readonly string[]): Promise<void> {
+    await this.options.store?.addFunctions(prefixes.filter((prefix) => /.[/:]$/.test(prefix)));
   }
 
   async list(
@@ -87,10 +100,26 @@ export class InboxAdmin {
   }
 
   /** Resolves to the number of deleted calls. */
-  async discard({ key, id, all }: DiscardQueuedCallsRequest, call: CallOptions): Promise<number> {
+  async discard(request: DiscardQueuedCallsRequest, call: CallOptions): Promise<number> {
+    const { key, id, all, prefix = "", ids } = request;
+    if (prefix !== "" || ids.length > 0) return await this.#discardAmong(request, call);
     if (all === (id !== ""))
       throw usageError("it is unclear which calls to discard: give either `id` or `all`");
     return await this.#change("discard", key, id, call);
+  }
+
+  async #discardAmong(
+    { key, id, all, prefix = "", ids }: DiscardQueuedCallsRequest,
+    call: CallOptions,
+  ): Promise<number> {
+    if (prefix === "" || key !== "" || id !== "" || all)
+      throw usageError("it is unclear which calls to discard: give only `prefix` and `ids`");
+    if (ids.length === 0 || ids.length > MAX_PAGE_CALLS || !ids.every((each) => UUID.test(each)))
+      throw usageError(`\`ids\` is invalid: give 1 to ${MAX_PAGE_CALLS} UUIDs`);
+    const discarded = await this.#withInbox(call, (store, rest) =>
+      store.discardAmong(prefix, ids, rest()),
+    );
+    return discarded ?? 0;
   }
 
   async #change(

@@ -27,6 +27,9 @@ function phaseOf({ rejected, stopped, attempts, ageSeconds }: ListedCall): strin
   return ageSeconds > LATE_SECONDS ? "late" : "waiting";
 }
 
+/** Maximum calls in one request or response. */
+export const MAX_PAGE_CALLS = 1_000;
+
 export function formatPosition({ key, rejected, seq }: CallPosition): string {
   return `${seq} ${rejected} ${key}`;
 }

@@ -4,6 +4,7 @@ import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { GuardedWriter, writeGuard } from "../connection/guarded-writer.ts";
 import type { Tables } from "../schema/tables.ts";
 import { AGE, countCalls } from "./inbox-counts.ts";
+import type { InboxSetup } from "./inbox-setup.ts";
 import { isWaitingAmong } from "./inbox-statements.ts";
 
 /** A page ends with the call that fills it beyond this size. */
@@ -22,6 +23,7 @@ export function postgresInboxAdmin(
   { reads, writes }: Readonly<Record<"reads" | "writes", ConnectionLane>>,
   tables: Tables,
   inbox: Pick<InboxStore, "exists">,
+  setup: InboxSetup,
 ): InboxAdminStore {
   const writer = new GuardedWriter(writes, tables);
   const change =
@@ -61,6 +63,15 @@ export function postgresInboxAdmin(
 
     retry: change("retry queued calls", retryStatement(tables)),
     discard: change("discard queued calls", discardStatement(tables)),
+
+    async discardAmong(prefix, ids, options = {}) {
+      const text = discardAmongStatement(tables);
+      const [row] = await writer.write("discard queued calls", options, text, [prefix, ids]);
+      return Number(row?.changed);
+    },
+
+    findProblems: (options = {}) => setup.findProblems(options),
+    addFunctions: (prefixes) => setup.add(prefixes),
   };
 }
 
@@ -115,5 +126,18 @@ function discardStatement(tables: Tables): string {
       SELECT id FROM ${inbox} WHERE ${writeGuard(tables, 3)} AND ${CHOSEN} ORDER BY id FOR UPDATE)) RETURNING seq, rejected),
     announced AS (UPDATE ${inbox} SET xid = DEFAULT WHERE seq > (SELECT min(seq) FROM discarded WHERE NOT rejected) AND id = (
       SELECT id FROM ${inbox} WHERE key = $1 AND NOT rejected AND id <> $2::uuid ORDER BY seq DESC LIMIT 1))
+    SELECT count(*) AS changed FROM discarded`;
+}
+
+/** Like `discardStatement`, for the calls with the ids $2 under the prefix $1. */
+function discardAmongStatement(tables: Tables): string {
+  const { inbox } = tables;
+  return `WITH discarded AS (DELETE FROM ${inbox} WHERE id = ANY (ARRAY(
+      SELECT id FROM ${inbox} WHERE ${writeGuard(tables, 3)} AND id = ANY ($2::uuid[]) AND left(key, length($1::text)) = $1::text
+      ORDER BY id FOR UPDATE)) RETURNING key, seq, rejected),
+    announced AS (UPDATE ${inbox} SET xid = DEFAULT WHERE id = ANY (ARRAY(
+      SELECT behind.id FROM (SELECT key, min(seq) AS seq FROM discarded WHERE NOT rejected GROUP BY key) AS first,
+        LATERAL (SELECT id FROM ${inbox} WHERE key = first.key AND NOT rejected AND seq > first.seq AND id <> ALL ($2::uuid[])
+          ORDER BY seq DESC LIMIT 1) AS behind)))
     SELECT count(*) AS changed FROM discarded`;
 }

@@ -7,8 +7,8 @@ import { checkTableNames } from "../../argument-checks.ts";
 import { MAX_TABLE_NAME } from "../schema/ddl.ts";
 import { indent, LOCK_CLASS } from "../schema/order-ddl.ts";
 import { asciiLiteral, MAX_SQL_NAME, parseObjectName } from "../schema/prefix-objects.ts";
-import { qualifyTables } from "../schema/tables.ts";
-import { quoteText, revokeOthers } from "../sql.ts";
+import { qualifyTables, quoteName, type Tables } from "../schema/tables.ts";
+import { MICROS, quoteText, revokeOthers } from "../sql.ts";
 
 /** In the texts that the server formats, %1$s is the table's name. src/states/inbox/DESIGN.md says how a row changes. */
 const TABLE = `CREATE TABLE %1$s (
@@ -34,6 +34,30 @@ CREATE INDEX ON %1$s (ended_at) WHERE ended_at IS NOT NULL`;
 
 /** %2$L is the prefix. A later run of the statement recognizes its own function by this line. */
 const PREFIX_LINE = "actor_prefix CONSTANT text := %2$L;";
+
+/** A sequence below this number has not yet jumped to the clock, which passed it in 2005. */
+export const FIRST_CLOCK_SEQ = 2 ** 50;
+/** Microseconds by which the sequence may be behind the clock. */
+const MAX_SEQ_LAG = 60_000_000;
+
+/**
+ * Keeps the sequence %3$L near the clock, since a logical replica gets the rows but not the sequence's value. The lock keeps
+ * two callers from setting it back. The error releases that lock at once, and undoes no change of a sequence.
+ */
+const ADVANCE_SEQUENCE = `IF nextval(%3$L) < ${MICROS} - ${MAX_SEQ_LAG} THEN
+  DECLARE
+    latest bigint;
+  BEGIN
+    PERFORM pg_advisory_xact_lock(${LOCK_CLASS}, %3$L::regclass::oid::integer);
+    latest := nextval(%3$L);
+    IF latest < ${MICROS} - ${MAX_SEQ_LAG} THEN
+      PERFORM setval(%3$L, greatest(${MICROS},
+        CASE WHEN latest < ${FIRST_CLOCK_SEQ} THEN (SELECT max(seq) FROM %1$s) END));
+    END IF;
+    RAISE SQLSTATE 'HG000';
+  EXCEPTION WHEN SQLSTATE 'HG000' THEN
+  END;
+END IF`;
 
 /** The key is stored as `toStored` would escape it. The type json, unlike jsonb, accepts all that a direct call does. */
 const FUNCTION_BODY = `
@@ -65,13 +89,38 @@ BEGIN
     RAISE invalid_parameter_value USING MESSAGE =
       'hedgerow: the message of a queued call is not valid JSON: give a text such as {"method":"start","args":[]}';
   END;
+${indent(ADVANCE_SEQUENCE)};
   INSERT INTO %1$s (id, key, message) VALUES (call_id, replace(key COLLATE "C", chr(1), chr(1) || chr(2)), message);
   RETURN call_id;
 END`;
 
+/** What a function's body says; null if it is no function of an inbox. */
+export function parseFunctionBody(
+  body: string,
+): { readonly prefix: string; readonly inbox: string; readonly followsClock: boolean } | null {
+  const prefix = /actor_prefix CONSTANT text := E?'([^']+)';/.exec(body)?.[1];
+  const inbox = /^ *INSERT INTO (.+) \(id, key, message\)/m.exec(body)?.[1];
+  if (prefix === undefined || inbox === undefined) return null;
+  return { prefix: prefix.replaceAll("\\\\", "\\"), inbox, followsClock: body.includes("setval(") };
+}
+
 const CHECK = `IF owner IS NULL THEN
   RAISE undefined_table USING MESSAGE = concat('hedgerow: this database has no table ', log_name,
     ': start a node or run \`hedgerow schema apply\` first, with the same --store');
+END IF;
+IF NOT pg_has_role(owner, 'USAGE') THEN
+  RAISE insufficient_privilege USING MESSAGE = format('hedgerow: the function must belong to %s, who owns the tables: run GRANT %1$s TO %I first',
+    owner, current_user);
+END IF;
+-- Only a superuser may give an object to a role that could not have created it.
+IF NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
+  FOREACH needed IN ARRAY ARRAY[CASE WHEN to_regclass(inbox) IS NULL THEN home END, function_schema] LOOP
+    IF NOT has_schema_privilege(owner, needed::regnamespace, 'CREATE') AND NOT (to_regprocedure(signature) IS NOT NULL
+      AND needed = function_schema AND has_schema_privilege(needed::regnamespace, 'CREATE')) THEN
+      RAISE insufficient_privilege USING MESSAGE = format('hedgerow: %s owns the tables, and may own nothing new in the schema %s: run GRANT CREATE ON SCHEMA %2$s TO %1$s first',
+        owner, needed);
+    END IF;
+  END LOOP;
 END IF;
 -- Several pods may run their migrations at once.
 PERFORM pg_advisory_xact_lock(${LOCK_CLASS}, log::oid::integer);
@@ -112,13 +161,14 @@ FOR granted IN SELECT a.grantee::regrole, a.privilege_type FROM pg_class AS c, a
   WHERE c.oid = log AND a.grantee NOT IN (0, owner) AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
 LOOP
   EXECUTE format('GRANT %s ON %s TO %s', granted.privilege_type, inbox, granted.grantee);
-  -- A dump also reads the sequence.
-  EXECUTE format('GRANT SELECT ON %s TO %s', pg_get_serial_sequence(inbox, 'seq'), granted.grantee);
+  -- A dump also reads the sequence, and a node sets it after a move of the database.
+  EXECUTE format('GRANT %s ON %s TO %s', CASE granted.privilege_type WHEN 'UPDATE' THEN 'UPDATE' ELSE 'SELECT' END,
+    pg_get_serial_sequence(inbox, 'seq'), granted.grantee);
 END LOOP`;
 
 const CREATE_FUNCTION = `EXECUTE format('CREATE OR REPLACE FUNCTION %s(key text, message text) RETURNS text
   LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS %L',
-  function_name, format($body$${FUNCTION_BODY} $body$, inbox, prefix));
+  function_name, format($body$${FUNCTION_BODY} $body$, inbox, prefix, pg_get_serial_sequence(inbox, 'seq')));
 EXECUTE format('ALTER FUNCTION %s OWNER TO %s', signature, owner);
 -- No role may call a new function until it gets a grant. An existing function keeps its grants.
 ${revokeOthers(
@@ -126,6 +176,11 @@ ${revokeOthers(
   `SELECT oid::regprocedure, coalesce(proacl, acldefault('f', proowner)), proowner FROM pg_proc
     WHERE oid = signature::regprocedure AND old_body IS NULL`,
 )}`;
+
+const ADVANCE_NOW = `-- The first caller would otherwise read the whole table.
+EXECUTE 'DO ' || quote_literal(format($body$BEGIN
+${indent(ADVANCE_SEQUENCE)};
+END$body$, inbox, '', pg_get_serial_sequence(inbox, 'seq')))`;
 
 /** Whether a row of `pg_proc` is a function that queues calls in the table whose name `inbox` gives. */
 export function isQueuingFunction(inbox: string): string {
@@ -146,17 +201,36 @@ export function inboxStatement(
     throw usageError("without a log table there are no actors: give the nodes' --log-table");
   const given = parseObjectName("function", name, MAX_SQL_NAME);
   const functionSchema = given.schema === null ? "home" : `quote_ident('${given.schema}')`;
-  const steps = [CHECK, CREATE_TABLE, GRANT_TO_NODES, CREATE_FUNCTION];
+  const qualified = qualifyTables(tables, schema);
+  return createStatement(qualified, prefix, functionSchema, `quote_ident('${given.name}')`);
+}
+
+/** Like `inboxStatement`, for a function whose schema and name are quoted for SQL where necessary. */
+export function queueFunctionStatement(tables: Tables, prefix: string, sqlName: string): string {
+  const part = (index: number) => `quote_ident((parse_ident(${asciiLiteral(sqlName)}))[${index}])`;
+  return createStatement(tables, prefix, part(1), part(2));
+}
+
+/** Does for the sequence what a call of a function does. Calls of 0.10.0's functions, and an operator's retries, rely on it. */
+export function advanceSequenceStatement({ inbox }: Tables): string {
+  return `DO $hedgerow$ DECLARE inbox text := ${quoteText(inbox)}; BEGIN ${ADVANCE_NOW}; END $hedgerow$`;
+}
+
+/** `schema` and `name` are expressions in SQL. */
+function createStatement(tables: Tables, prefix: string, schema: string, name: string): string {
+  const steps = [CHECK, CREATE_TABLE, GRANT_TO_NODES, CREATE_FUNCTION, ADVANCE_NOW];
   return `DO $hedgerow$
 DECLARE
   prefix text := ${asciiLiteral(prefix)};
-  log_name text := ${quoteText(qualifyTables(tables, schema).log)};
+  log_name text := ${quoteText(tables.log)};
   log regclass := to_regclass(log_name);
   owner regrole := (SELECT relowner FROM pg_class WHERE oid = log);
   home text := (SELECT relnamespace::regnamespace FROM pg_class WHERE oid = log);
-  inbox text := home || ${quoteText(`.${qualifyTables(tables, null).inbox}`)};
-  function_name text := ${functionSchema} || '.' || quote_ident('${given.name}');
+  inbox text := home || ${quoteText(`.${quoteName(`${tables.logName}_inbox`)}`)};
+  function_schema text := ${schema};
+  function_name text := function_schema || '.' || ${name};
   signature text := function_name || '(text, text)';
+  needed text;
   old_body text;
   old_inbox text;
   granted record;

@@ -1,8 +1,9 @@
 // The statements that drain the inbox. The table is usually empty, so its statistics are wrong just when it has a backlog.
 // Each statement therefore leaves the planner one index, and hides its limits in subqueries or joins.
 import { writeGuard } from "../connection/guarded-writer.ts";
+import { INBOX_COMMANDS, isHiddenByRowSecurity } from "../schema/catalog.ts";
 import type { Tables } from "../schema/tables.ts";
-import { DURABLE, SAME_SERVER, TIMELINE } from "../sql.ts";
+import { DURABLE, quoteText, SAME_SERVER, TIMELINE } from "../sql.ts";
 
 /** Maximum rows that a poll reads. They may all belong to one key. */
 const MAX_POLLED_ROWS = 100_000;
@@ -19,6 +20,11 @@ export function isWaitingAmong(ids: string): string {
   return `id = ANY (${ids}) AND rejected IS NOT TRUE`;
 }
 
+/** Selects one row if the table $1 exists. */
+export const FIND_INBOX = `SELECT format('%s.%I', relnamespace::regnamespace, relname) AS "sqlName", quote_ident(current_user) AS "user",
+    row_security_active(c.oid) AS "hasRowSecurity",    ${isHiddenByRowSecurity("c.oid", INBOX_COMMANDS)} AS "isHidden"
+  FROM pg_class AS c WHERE c.oid = to_regclass($1::text)`;
+
 /**
  * Selects at most $2 keys whose rows the snapshot $1 did not see, and one row without a key that has the new snapshot.
  * Their transactions were open in that snapshot, or began after it.
@@ -32,9 +38,10 @@ export function pollStatement({ inbox }: Tables): string {
     added AS MATERIALIZED (SELECT key FROM ranges, LATERAL (SELECT key FROM ${inbox} WHERE xid >= low AND xid < high
       ORDER BY xid LIMIT (SELECT ${MAX_POLLED_ROWS})) AS calls LIMIT (SELECT ${MAX_POLLED_ROWS}))
     SELECT NULL AS key, pg_current_snapshot()::text AS snapshot, date_part('epoch', pg_postmaster_start_time())::text AS server,
-      (SELECT count(*) FROM added) = ${MAX_POLLED_ROWS} OR EXISTS (SELECT FROM ranges WHERE low > high) AS "hasGap"
+      (SELECT count(*) FROM added) = ${MAX_POLLED_ROWS} OR EXISTS (SELECT FROM ranges WHERE low > high) AS "hasGap",
+      row_security_active(${quoteText(inbox)}::regclass) AS "hasRowSecurity"
       WHERE ${SAME_SERVER}
-    UNION ALL SELECT key, NULL, NULL, NULL FROM (SELECT DISTINCT key FROM added LIMIT (SELECT $2::int)) AS keys`;
+    UNION ALL SELECT key, NULL, NULL, NULL, NULL FROM (SELECT DISTINCT key FROM added LIMIT (SELECT $2::int)) AS keys`;
 }
 
 /** Selects the first row of $3 keys from $1 on and before $2. It jumps from key to key, however many calls each has. */

@@ -12,10 +12,13 @@ import type {
 import type { SharedCall } from "../connection/connection-lane.ts";
 import { GuardedWriter, type WriteBatch } from "../connection/guarded-writer.ts";
 import type { LogLanes } from "../keys/log.ts";
+import { setupError } from "../schema/catalog.ts";
+import { rowSecurityProblem } from "../schema/schema.ts";
 import type { Tables } from "../schema/tables.ts";
 import { pastPrefix } from "../sql.ts";
 import {
   eraseKeyStatement,
+  FIND_INBOX,
   nextCallsStatement,
   pollStatement,
   readStatement,
@@ -27,6 +30,8 @@ import {
 
 /** With the largest messages, the response to a batch of reads has 4 MiB. */
 const BATCHES = { pending: 1, size: 64 } as const;
+/** Milliseconds between the checks of the policies, while the table has row security. */
+const CHECK_POLICIES_MS = 10_000;
 const READ = "read queued calls";
 const WRITE = "write queued calls";
 
@@ -45,6 +50,7 @@ export class PostgresInbox implements InboxStore {
   readonly #read: (request: RowRequest) => Promise<StoredCall | null>;
   readonly #update: (request: UpdateRequest) => Promise<string | null>;
   readonly #remove: (request: RowRequest) => Promise<string | null>;
+  #checksPoliciesAt = -Infinity;
 
   constructor(
     private readonly lanes: LogLanes,
@@ -59,10 +65,18 @@ export class PostgresInbox implements InboxStore {
     );
   }
 
+  /** Throws `store_failed` if row security hides the calls, since each other statement would then find none in silence. */
   async exists(options: CallOptions = {}): Promise<boolean> {
-    const text = "SELECT to_regclass($1::text) IS NOT NULL AS found";
-    const [row] = await this.lanes.reads.read(READ, options, text, [this.tables.inbox]);
-    return row?.found === true;
+    const { reads } = this.lanes;
+    const [row] = await reads.read(READ, options, FIND_INBOX, [this.tables.inbox]);
+    if (row?.isHidden === true) {
+      const { problem, fix } = rowSecurityProblem([String(row.sqlName)], String(row.user));
+      reads.warner.warn("hidden inbox", `no queued call can run, since ${problem}: ${fix}`, {});
+      throw setupError(problem, fix);
+    }
+    if (row?.hasRowSecurity === true)
+      this.#checksPoliciesAt = reads.runtime.clock.now() + CHECK_POLICIES_MS;
+    return row !== undefined;
   }
 
   /** A cursor has a snapshot and its server, since a restarted or promoted server may use a transaction id again. */
@@ -74,6 +88,8 @@ export class PostgresInbox implements InboxStore {
     ]);
     const now = rows.find(({ key }) => key === null);
     const keys = rows.filter((row) => row !== now).map(({ key }) => String(key));
+    if (now?.hasRowSecurity === true && this.#writer.runtime.clock.now() >= this.#checksPoliciesAt)
+      await this.exists();
     const hasGap = now?.hasGap === true || now?.server !== server || keys.length === limit;
     return { keys, cursor: `${now?.snapshot} ${now?.server}`, hasGap };
   }

@@ -22,6 +22,8 @@ export interface DatabaseCatalog {
   readonly otherSchemas: readonly string[];
   readonly existing: readonly ExistingTable[];
   readonly missing: readonly TableDefinition[];
+  /** The table of queued calls, if it exists. A node also runs without it. */
+  readonly inbox: ExistingTable | undefined;
 }
 
 export interface ExistingTable {
@@ -34,7 +36,7 @@ export interface ExistingTable {
   readonly mayUseSchema: boolean;
   /** The rights among SELECT, INSERT, UPDATE and DELETE that the user lacks. */
   readonly lackingRights: readonly string[];
-  /** Whether row security applies to the user, and no policy allows it to read, insert or update. */
+  /** Whether row security applies to the user, and no policy allows a command that nodes need. */
   readonly isHidden: boolean;
 }
 
@@ -50,17 +52,26 @@ interface SessionFacts {
 const SESSION = `SELECT quote_ident(current_user) AS "user", version(), getdatabaseencoding()::text AS encoding,
   current_setting('transaction_read_only')::boolean AS "isReadOnly", current_schemas(false)::text[] AS path`;
 
-/** The tables with the names $1 in all schemas. */
+/** Whether row security applies to this user on a table, and no policy allows one of these commands of `pg_policy`. */
+export function isHiddenByRowSecurity(table: string, commands: string): string {
+  return `row_security_active(${table}) AND EXISTS (SELECT FROM unnest(${commands}) AS command
+      WHERE NOT EXISTS (SELECT FROM pg_policy AS p, unnest(p.polroles) AS role
+        WHERE p.polrelid = ${table} AND p.polpermissive AND p.polcmd::text IN ('*', command)
+          AND CASE role WHEN 0 THEN true ELSE pg_has_role(role, 'USAGE') END))`;
+}
+
+/** Nodes read, update and delete queued calls, but insert none. */
+export const INBOX_COMMANDS = "ARRAY['r', 'w', 'd']";
+
+/** The tables with the names $1 in all schemas. $2 is the inbox's name. */
 const TABLES = `SELECT c.relname::text AS name, n.nspname::text AS schema, quote_ident(n.nspname) AS "sqlSchema",
     format('%I.%I', n.nspname, c.relname) AS "sqlName", has_schema_privilege(n.oid, 'USAGE') AS "mayUseSchema",
     ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns,
     ARRAY(SELECT name FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS name
       WHERE NOT CASE name WHEN 'DELETE' THEN has_table_privilege(c.oid, name) ELSE has_any_column_privilege(c.oid, name) END
+        AND NOT (name = 'INSERT' AND c.relname::text = $2::text)
     ) AS "lackingRights",
-    row_security_active(c.oid) AND EXISTS (SELECT FROM unnest(ARRAY['r', 'a', 'w']) AS command
-      WHERE NOT EXISTS (SELECT FROM pg_policy AS p, unnest(p.polroles) AS role
-        WHERE p.polrelid = c.oid AND p.polpermissive AND p.polcmd::text IN ('*', command)
-          AND CASE role WHEN 0 THEN true ELSE pg_has_role(role, 'USAGE') END)) AS "isHidden"
+    ${isHiddenByRowSecurity("c.oid", `CASE c.relname::text WHEN $2::text THEN ${INBOX_COMMANDS} ELSE ARRAY['r', 'a', 'w'] END`)} AS "isHidden"
   FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
   WHERE c.relname = ANY ($1::text[]::name[]) AND c.relpersistence <> 't' ORDER BY n.nspname`;
 
@@ -77,9 +88,12 @@ export async function readCatalog(
   const wanted = tableDefinitions(names, null);
   const [session] = (await lane.read<SessionFacts>("connect", call, SESSION)) as [SessionFacts];
   await checkSettings(lane, address, call);
-  const found = await lane.read<ExistingTable>("look for the tables", call, TABLES, [
-    wanted.map(({ name }) => name),
+  const inboxName = names.logTable === "" ? "" : `${names.logTable}_inbox`;
+  const all = await lane.read<ExistingTable>("look for the tables", call, TABLES, [
+    [...wanted.map(({ name }) => name), inboxName],
+    inboxName,
   ]);
+  const found = all.filter((table) => wanted.some(({ name }) => name === table.name));
   const schema = address.schema ?? schemaOnPath(session.path, found);
   const existing = wanted.flatMap(({ name }) =>
     found.filter((table) => table.name === name && table.schema === schema),
@@ -112,7 +126,8 @@ export async function readCatalog(
   }
   const otherSchemas = [...new Set(elsewhere.map((table) => table.schema))];
   const missing = tableDefinitions(names, schema).filter(isMissing);
-  return { ...session, schema, isSchemaNamed, otherSchemas, existing, missing };
+  const inbox = all.find((table) => !found.includes(table) && table.schema === schema);
+  return { ...session, schema, isSchemaNamed, otherSchemas, existing, missing, inbox };
 }
 
 /** The schema in which the `search_path` finds the tables, or else creates them. Throws if it finds them in several. */

@@ -175,8 +175,9 @@ function encodingProblems({ encoding, missing }: DatabaseCatalog): SetupProblem[
   return [{ check: "encoding", severity: missing.length > 0 ? "fatal" : "harmful", problem, fix }];
 }
 
-function rightsProblems({ existing, user }: DatabaseCatalog, lockTable: string): SetupProblem[] {
-  const tables = existing.filter(({ lackingRights }) => lackingRights.length > 0);
+function rightsProblems(catalog: DatabaseCatalog, lockTable: string): SetupProblem[] {
+  const { existing, inbox, user } = catalog;
+  const tables = tablesWithInbox(catalog).filter(({ lackingRights }) => lackingRights.length > 0);
   const closed = existing.find(({ mayUseSchema }) => !mayUseSchema);
   if (tables.length === 0 && closed === undefined) return [];
   const lacks = [...Map.groupBy(tables, ({ lackingRights }) => lackingRights.join(", "))].map(
@@ -190,9 +191,11 @@ function rightsProblems({ existing, user }: DatabaseCatalog, lockTable: string):
   // Each writer deletes old rows of `locktable_last`. Without DELETE on the other tables a node still leads and puts.
   const isFatal =
     closed !== undefined ||
-    tables.some(
-      ({ name, lackingRights }) => lackingRights[0] !== "DELETE" || name === `${lockTable}_last`,
-    );
+    tables
+      .filter((table) => table !== inbox)
+      .some(
+        ({ name, lackingRights }) => lackingRights[0] !== "DELETE" || name === `${lockTable}_last`,
+      );
   const problem = `this user lacks ${lacks.join("; ")}`;
   return [
     {
@@ -204,25 +207,33 @@ function rightsProblems({ existing, user }: DatabaseCatalog, lockTable: string):
   ];
 }
 
+function tablesWithInbox({ existing, inbox }: DatabaseCatalog): readonly ExistingTable[] {
+  return inbox === undefined ? existing : [...existing, inbox];
+}
+
 function grantStatement(tables: readonly ExistingTable[], role: string): string {
   return `GRANT SELECT, INSERT, UPDATE, DELETE ON ${tables.map(({ sqlName }) => sqlName).join(", ")} TO ${role}`;
 }
 
-function rowSecurityProblems({ existing, user }: DatabaseCatalog): SetupProblem[] {
-  const hidden = existing.filter(({ isHidden }) => isHidden).map(({ sqlName }) => sqlName);
+function rowSecurityProblems(catalog: DatabaseCatalog): SetupProblem[] {
+  const hidden = tablesWithInbox(catalog).filter(({ isHidden }) => isHidden);
   if (hidden.length === 0) return [];
-  const problem = `row security keeps this user from the rows of ${hidden.join(", ")}`;
-  const policies = hidden.map(
+  const severity = hidden.every((table) => table === catalog.inbox) ? "harmful" : "fatal";
+  const names = hidden.map(({ sqlName }) => sqlName);
+  return [{ check: "row security", severity, ...rowSecurityProblem(names, catalog.user) }];
+}
+
+export function rowSecurityProblem(
+  tables: readonly string[],
+  user: string,
+): Pick<SetupProblem, "problem" | "fix"> {
+  const policies = tables.map(
     (table) => `CREATE POLICY hedgerow ON ${table} TO ${user} USING (true)`,
   );
-  return [
-    {
-      check: "row security",
-      severity: "fatal",
-      problem,
-      fix: `as the owner, run ${policies.join("; ")}`,
-    },
-  ];
+  return {
+    problem: `row security keeps this user from the rows of ${tables.join(", ")}`,
+    fix: `as the owner, run ${policies.join("; ")}`,
+  };
 }
 
 function schemaProblems({ schema, isSchemaNamed, otherSchemas }: DatabaseCatalog): SetupProblem[] {

@@ -8,7 +8,7 @@ export interface LogTables {
   readonly log: string;
   /** `logtable_keys`. */
   readonly keys: string;
-  /** `logtable_inbox`, which exists only after `hedgerow schema inbox`. */
+  /** `logtable_inbox`, which exists only after a node's `--inbox` or `hedgerow schema inbox`. */
   readonly inbox: string;
   /** The index `logtable_order`. */
   readonly orderIndex: string;

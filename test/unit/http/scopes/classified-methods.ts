@@ -96,8 +96,8 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     request: (key) => ({ key }),
   },
   discardQueuedCalls: {
-    names: { key: "write" },
-    others: "id all",
+    names: { key: "write", prefix: "write prefix" },
+    others: "id all ids",
     request: (key) => ({ key, all: true }),
   },
   publish: {

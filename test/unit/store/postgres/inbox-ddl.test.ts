@@ -1,5 +1,6 @@
 // The SQL of `hedgerow schema inbox`, as an administrator runs it and a service calls its function.
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { connectorOf, standaloneLane } from "../../../../src/store/postgres/open.ts";
 import { findOwnerProblem } from "../../../../src/store/postgres/schema/object-owners.ts";
@@ -7,6 +8,7 @@ import { qualifyTables } from "../../../../src/store/postgres/schema/tables.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { INBOX, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { ROOT } from "../../../repo/docs/manual.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 
@@ -95,6 +97,53 @@ describeWithPostgres("the SQL of an inbox", () => {
     await superuser(`${problem?.fix.replace(/^.*? run /, "")}; DROP ROLE ${name}_pod`);
     await queue("subs/1", "{}");
     expect(await rows()).toHaveLength(1);
+  });
+
+  test("an administrator who is no superuser learns each grant that it lacks, and then gets its function in public", async () => {
+    const { server, name, superuser, connect, printInbox, rows } = await inboxDatabase();
+    const admin = `${name}_admin`;
+    await server.sql(
+      `CREATE ROLE ${admin} LOGIN CREATEROLE; ALTER DATABASE ${name} OWNER TO ${admin}`,
+    );
+    await superuser(`GRANT USAGE ON SCHEMA hedgerow TO ${admin}`);
+    const session = connect(admin);
+    const statement = await printInbox("subs/", "public.call_subs");
+    for (const grant of [`GRANT ${name} TO ${admin}`, `GRANT CREATE ON SCHEMA public TO ${name}`]) {
+      await expect(session(statement)).rejects.toThrow(`: run ${grant} first`);
+      await superuser(grant);
+    }
+    await session(statement);
+    await superuser(`REVOKE CREATE ON SCHEMA public FROM ${name}`);
+    await session(statement); // replacing the function changes no owner
+    await session("SELECT public.call_subs('subs/1', '{}')");
+    expect(await rows()).toHaveLength(1);
+  });
+
+  test("after a call, lastval() is wrong for the roles that the reference names, and currval() is right", async () => {
+    const { serviceRole, owner, service, createInbox, queue } = await inboxDatabase();
+    await createInbox("subs/");
+    await owner(`CREATE SEQUENCE customers START 5000; GRANT USAGE ON customers TO ${serviceRole}`);
+    const idAfterCall = async (session: typeof owner, read: string) => {
+      await session("SELECT nextval('public.customers')");
+      await queue("subs/1", "{}", session);
+      return Number((await session(`SELECT ${read} AS id`))[0]?.id);
+    };
+    expect(await idAfterCall(owner, "currval('public.customers')")).toBe(5_000);
+    await expect(idAfterCall(service, "lastval()")).rejects.toThrow("permission denied");
+    expect(await idAfterCall(owner, "lastval()")).not.toBe(5_002);
+    const page = await Bun.file(join(ROOT, "docs/reference/cli.md")).text();
+    expect(page).toMatch(/`lastval\(\)` returns a wrong number/);
+  });
+
+  test("a call that sets the sequence keeps no other caller waiting", async () => {
+    const { owner, service, createInbox, queue, rows } = await inboxDatabase();
+    await createInbox("subs/");
+    await service("BEGIN");
+    await queue("subs/1", "1");
+    await owner(`SELECT setval('${INBOX}_seq_seq', 1); SET lock_timeout = 1`);
+    await queue("subs/1", "2", owner);
+    await service("COMMIT");
+    expect((await rows()).map(({ message }) => message)).toEqual(["1", "2"]);
   });
 
   test("without the log table, it says how to create that table", async () => {

@@ -1,0 +1,151 @@
+// Compares the catalog with the functions and grants that a node wants. DESIGN.md has the rules.
+import { queueFunctionName } from "../../../portable/queue-function-name.ts";
+import type { CallOptions } from "../../../runtime/runtime.ts";
+import type { InboxProblem } from "../../inbox-admin-ports.ts";
+import type { ConnectionLane } from "../connection/connection-lane.ts";
+import { asciiLiteral } from "../schema/prefix-objects.ts";
+import type { Tables } from "../schema/tables.ts";
+import {
+  type CallerRole,
+  type InboxTable,
+  type QueueFunction,
+  readCallerRoles,
+  readInboxTable,
+  readQueueFunctions,
+} from "./inbox-catalog.ts";
+import { advanceSequenceStatement, queueFunctionStatement } from "./inbox-ddl.ts";
+
+export interface WantedFunctions {
+  /** The roles of each prefix in the flag `--inbox`. */
+  readonly flagged: ReadonlyMap<string, readonly string[]>;
+  /** Further prefixes, of a node for development. Their functions get no grants. */
+  readonly implied: ReadonlySet<string>;
+  /** The cluster's lock name. */
+  readonly cluster: string;
+}
+
+/** A difference from what the node wants. */
+export interface InboxGap {
+  /** What `doctor` says of the gap; null if it harms no caller. */
+  readonly report: InboxProblem | null;
+  /** The statement that closes the gap; null if only an administrator may close it. */
+  readonly statement: string | null;
+}
+
+interface Catalog {
+  readonly tables: Tables;
+  readonly table: InboxTable;
+  readonly functions: readonly QueueFunction[];
+  readonly roles: readonly CallerRole[];
+}
+
+const RESTART = "restart a node";
+
+/** A missing function hides the gaps of its grants. Costs one statement on a database that neither has nor needs an inbox. */
+export async function findInboxGaps(
+  lane: ConnectionLane,
+  tables: Tables,
+  { flagged, implied, cluster }: WantedFunctions,
+  rest: () => CallOptions,
+): Promise<InboxGap[]> {
+  const prefixes = [...new Set([...flagged.keys(), ...implied])];
+  const table = await readInboxTable(lane, tables, rest());
+  if (table === undefined || (!table.hasTable && prefixes.length === 0)) return [];
+  const functions = table.hasTable ? await readQueueFunctions(lane, tables, table, rest()) : [];
+  const names = [...new Set([...flagged.values()].flat())];
+  const roles = await readCallerRoles(lane, tables, names, rest());
+  const catalog = { tables, table, functions, roles };
+  const comment = `The nodes of the cluster ${JSON.stringify(cluster)} keep this function for --inbox.`;
+
+  const gaps = functions.flatMap((each) => staleFunctionGaps(catalog, each));
+  for (const prefix of prefixes) {
+    const sqlName = `${table.schema}.${queueFunctionName(prefix)}`;
+    const found = functions.find((each) => each.sqlName === sqlName && each.prefix === prefix);
+    const allowed = flagged.get(prefix);
+    if (found === undefined) gaps.push(missingFunctionGap(catalog, prefix, sqlName, !allowed));
+    if (found === undefined || allowed === undefined) continue;
+    const callers = roles.filter(({ name }) => allowed.includes(name));
+    gaps.push(...callers.flatMap((role) => grantGaps(table, found, role)));
+    gaps.push(...formerCallerGaps(found, callers));
+    if (found.isOwner && found.comment !== comment) {
+      const statement = `COMMENT ON FUNCTION ${signatureOf(found)} IS ${asciiLiteral(comment)}`;
+      gaps.push({ report: null, statement });
+    }
+  }
+  // The comment tells these functions from those of `schema inbox`, whose grants are the administrator's.
+  const left = functions.filter((each) => each.comment === comment && !flagged.has(each.prefix));
+  gaps.push(...left.flatMap((each) => formerCallerGaps(each, [])));
+  if (table.hasNewSequence)
+    gaps.push({ report: null, statement: advanceSequenceStatement(tables) });
+  return gaps;
+}
+
+function missingFunctionGap(
+  { tables, table }: Catalog,
+  prefix: string,
+  sqlName: string,
+  isWarning: boolean,
+): InboxGap {
+  const problem = `the function ${sqlName} for ${prefix} is missing`;
+  if (table.mayCreate) {
+    const statement = queueFunctionStatement(tables, prefix, sqlName);
+    return { report: { problem, fix: RESTART, isWarning }, statement };
+  }
+  const report = {
+    problem: `${problem}, and the nodes' role does not own the tables or lacks CREATE on their schema`,
+    fix: `as an administrator, run the SQL of "hedgerow schema inbox ${prefix}"`,
+    isWarning,
+  };
+  return { report, statement: null };
+}
+
+function staleFunctionGaps({ tables, table }: Catalog, found: QueueFunction): InboxGap[] {
+  const { sqlName, prefix, state, isInSchema, mayReplace } = found;
+  if (state === "current") return [];
+  const problem =
+    state === "broken"
+      ? `the function ${sqlName} queues calls in a table that is gone`
+      : `the function ${sqlName} is of 0.10.0, so a move to a logical replica can change the order of its calls`;
+  const fix = `as an administrator, run the SQL of "hedgerow schema inbox ${prefix} ${sqlName}"`;
+  // A broken function in another schema may belong to another stage, whose calls must not come here.
+  const isOurs = state === "outdated" || isInSchema;
+  const mayRepair = isOurs && mayReplace && table.mayCreate;
+  return [
+    {
+      report: { problem, fix, isWarning: state === "outdated" || !isOurs },
+      statement: mayRepair ? queueFunctionStatement(tables, prefix, sqlName) : null,
+    },
+  ];
+}
+
+function grantGaps({ schema }: InboxTable, found: QueueFunction, role: CallerRole): InboxGap[] {
+  const { sqlName, exists, mayUseSchema, callable } = role;
+  if (!exists) {
+    const problem = `the role ${sqlName}, which --inbox names for ${found.prefix}, does not exist`;
+    const report = { problem, fix: "create the role, or correct the flag", isWarning: false };
+    return [{ report, statement: null }];
+  }
+  const gap = (right: string): InboxGap => {
+    const statement = `GRANT ${right} TO ${sqlName}`;
+    const problem = `the role ${sqlName} cannot queue calls for ${found.prefix}`;
+    const report = { problem, fix: `as an administrator, run ${statement}`, isWarning: false };
+    return { report, statement: found.isOwner ? statement : null };
+  };
+  return [
+    ...(mayUseSchema ? [] : [gap(`USAGE ON SCHEMA ${schema}`)]),
+    ...(callable.includes(found.sqlName) ? [] : [gap(`EXECUTE ON FUNCTION ${signatureOf(found)}`)]),
+  ];
+}
+
+/** A node revokes nothing, since pods of the previous rollout may still call as such a role. */
+function formerCallerGaps(found: QueueFunction, callers: readonly CallerRole[]): InboxGap[] {
+  const former = found.grantees.filter((name) => !callers.some(({ sqlName }) => sqlName === name));
+  if (former.length === 0) return [];
+  const problem = `${former.join(", ")} may queue calls for ${found.prefix}, although --inbox does not say so`;
+  const fix = `unless that is needed, run REVOKE EXECUTE ON FUNCTION ${signatureOf(found)} FROM ${former.join(", ")}`;
+  return [{ report: { problem, fix, isWarning: true }, statement: null }];
+}
+
+function signatureOf({ sqlName }: QueueFunction): string {
+  return `${sqlName}(text, text)`;
+}

@@ -1,4 +1,4 @@
-"""Signs a customer up. Needs the SQL function of `hedgerow schema inbox subscriptions/ call_subscription`."""
+"""Signs a customer up. Needs nodes with `--inbox subscriptions/=ROLE`."""
 
 import backend
 from subscription import Subscription
@@ -11,4 +11,4 @@ async def sign_up(id: str, email: str) -> None:
     async with await backend.connect() as db, db.transaction():
         inserted = await db.execute("INSERT INTO customers VALUES (%s, %s) ON CONFLICT DO NOTHING", [id, email])
         if inserted.rowcount == 1:  # a retried request must not queue a second call
-            await db.execute("SELECT hedgerow.call_subscription(%s, %s)", call)
+            await db.execute("SELECT hedgerow.queue_subscriptions(%s, %s)", call)

@@ -1,4 +1,4 @@
-// Signs a customer up. Needs the SQL function of `hedgerow schema inbox subscriptions/ call_subscription`.
+// Signs a customer up. Needs nodes with `--inbox subscriptions/=ROLE`.
 import { sql } from "bun";
 import { queuedCall } from "hedgerow-client";
 import { Subscription } from "./subscription";
@@ -9,6 +9,6 @@ export async function signUp(id: string, email: string): Promise<void> {
     const inserted =
       await tx`INSERT INTO customers VALUES (${id}, ${email}) ON CONFLICT DO NOTHING`;
     // A retried request must not queue a second call.
-    if (inserted.count === 1) await tx`SELECT hedgerow.call_subscription(${key}, ${message})`;
+    if (inserted.count === 1) await tx`SELECT hedgerow.queue_subscriptions(${key}, ${message})`;
   });
 }

@@ -2,7 +2,7 @@ package main
 
 import "context"
 
-// signUp needs the SQL function of `hedgerow schema inbox subscriptions/ call_subscription`.
+// signUp needs nodes with `--inbox subscriptions/=ROLE`.
 func signUp(ctx context.Context, id, email string) error {
 	call, err := Start.QueuedCall(Subscriptions, id)
 	if err != nil {
@@ -20,7 +20,7 @@ func signUp(ctx context.Context, id, email string) error {
 	if count, err := inserted.RowsAffected(); err != nil || count == 0 {
 		return err // a retried request must not queue a second call
 	}
-	if _, err := tx.ExecContext(ctx, "SELECT hedgerow.call_subscription($1, $2)", call.Key, call.Message); err != nil {
+	if _, err := tx.ExecContext(ctx, "SELECT hedgerow.queue_subscriptions($1, $2)", call.Key, call.Message); err != nil {
 		return err
 	}
 	return tx.Commit()

@@ -64,7 +64,7 @@ test.each([...DRIVERS])("the program for %s has the guide's statement", async (d
 });
 
 test.each([...DRIVERS])(
-  "through %s, a role with only the two grants commits and rolls back calls with its rows",
+  "through %s, the role of the nodes' flag commits and rolls back calls with its rows",
   async (driver, program) => {
     const command = await commandOf(program);
     const folder = await temporaryFolder();
@@ -76,8 +76,8 @@ test.each([...DRIVERS])(
     await admin(
       "CREATE ROLE billing LOGIN; CREATE TABLE customers (id text); GRANT INSERT ON customers TO billing",
     );
-    await run(blockWith(GUIDE, "hedgerow schema inbox"));
-    const { url } = await serve(folder, ["--store", store, "--state-prefix", Subscription.prefix]);
+    const flags = blockWith(GUIDE, "--inbox").trim().split(" ").slice(2);
+    const { url } = await serve(folder, ["--store", store, ...flags]);
     const node = await attach(url, { actors: [Subscription], timeoutMs: WAIT_MS });
     atEnd(() => node.close());
 

@@ -74,8 +74,8 @@ async function startService(language: Language) {
 
   const database = await PostgresServer.start();
   atEnd(() => database[Symbol.asyncDispose]());
-  // The guide's setup prints the flags of its nodes, in place of starting three.
-  const setup = blockWith(GUIDE, "hedgerow schema inbox", {
+  // The guide's setup prints the flags of its nodes, in place of starting three. `dev` adds `--queue-functions`.
+  const setup = blockWith(GUIDE, "hedgerow dev --store", {
     "postgres://postgres@localhost/shop": database.url,
     "hedgerow dev": "echo",
   });
@@ -87,7 +87,12 @@ async function startService(language: Language) {
   // As in the manifests, the node needs a token.
   const token = crypto.randomUUID();
   await Bun.write(join(folder, "tokens"), `rw ${token}\n`);
-  const { url } = await serve(folder, [...flags, "--client-token-file", "tokens"]);
+  const { url } = await serve(folder, [
+    ...flags,
+    "--queue-functions",
+    "--client-token-file",
+    "tokens",
+  ]);
   const env = {
     HEDGEROW_SERVER: url,
     HEDGEROW_TOKEN: token,
@@ -159,13 +164,13 @@ describe.each([...LANGUAGES])("%s", (language) => {
     const { database, port, post, rowsOf, run, stateOf, untilRowHas } =
       await startService(language);
     const signUp = (id: string) => post("/customers", { id, email: `${id}@example.com` });
-    await database.sql("ALTER FUNCTION hedgerow.call_subscription RENAME TO missing");
+    await database.sql("ALTER FUNCTION hedgerow.queue_subscriptions RENAME TO missing");
     expect([await signUp("ann"), await signUp(""), await rowsOf("customers")]).toEqual([
       500,
       422,
       [],
     ]);
-    await database.sql("ALTER FUNCTION hedgerow.missing RENAME TO call_subscription");
+    await database.sql("ALTER FUNCTION hedgerow.missing RENAME TO queue_subscriptions");
 
     // This constraint fails bob's commit, after his call was queued.
     await database.sql("CREATE TABLE invited (id text PRIMARY KEY)");
@@ -197,7 +202,7 @@ describe.each([...LANGUAGES])("%s", (language) => {
       version: { method: "start" },
     };
     for (const [id, call] of Object.entries(calls))
-      await database.sql("SELECT hedgerow.call_subscription($1, $2)", [
+      await database.sql("SELECT hedgerow.queue_subscriptions($1, $2)", [
         PREFIX + id,
         JSON.stringify(call),
       ]);

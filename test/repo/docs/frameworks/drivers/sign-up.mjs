@@ -15,7 +15,7 @@ for (const { customer, note, commits } of JSON.parse(process.env.TRANSACTIONS)) 
   const call = queuedCall(Subscription, "ann").note(note);
   await client.query("BEGIN");
   await client.query("INSERT INTO customers VALUES ($1)", [customer]);
-  await client.query("SELECT hedgerow.call_subscription($1, $2)", call);
+  await client.query("SELECT hedgerow.queue_subscriptions($1, $2)", call);
   await client.query(commits ? "COMMIT" : "ROLLBACK");
 }
 await client.end();

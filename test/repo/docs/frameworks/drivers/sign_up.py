@@ -28,13 +28,13 @@ class Subscription:
 def with_psycopg(customer: str, call: hedgerow.QueuedCall, commits: bool) -> None:
     with psycopg.connect(URL) as db, db.transaction(force_rollback=not commits), db.cursor() as cursor:
         cursor.execute("INSERT INTO customers VALUES (%s)", [customer])
-        cursor.execute("SELECT hedgerow.call_subscription(%s, %s)", call)
+        cursor.execute("SELECT hedgerow.queue_subscriptions(%s, %s)", call)
 
 
 def with_sqlalchemy(customer: str, call: hedgerow.QueuedCall, commits: bool) -> None:
     with Session(create_engine(make_url(URL).set(drivername="postgresql+psycopg"))) as session:
         session.execute(text("INSERT INTO customers VALUES (:id)"), {"id": customer})
-        session.execute(select(func.hedgerow.call_subscription(*call)))
+        session.execute(select(func.hedgerow.queue_subscriptions(*call)))
         if commits:
             session.commit()
         else:
@@ -49,7 +49,7 @@ def with_django(customer: str, call: hedgerow.QueuedCall, commits: bool) -> None
         django.setup()
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute("INSERT INTO customers VALUES (%s)", [customer])
-        cursor.execute("SELECT hedgerow.call_subscription(%s, %s)", call)
+        cursor.execute("SELECT hedgerow.queue_subscriptions(%s, %s)", call)
         transaction.set_rollback(not commits)
 
 

@@ -38,7 +38,7 @@ func main() {
 func withPgx(ctx context.Context, customer string, call hedgerow.QueuedCall, commits bool) error {
 	tx := must(must(pgx.Connect(ctx, os.Getenv("DATABASE_URL"))).Begin(ctx))
 	must(tx.Exec(ctx, "INSERT INTO customers VALUES ($1)", customer))
-	must(tx.Exec(ctx, "SELECT hedgerow.call_subscription($1, $2)", call.Key, call.Message))
+	must(tx.Exec(ctx, "SELECT hedgerow.queue_subscriptions($1, $2)", call.Key, call.Message))
 	if commits {
 		return tx.Commit(ctx)
 	}
@@ -48,7 +48,7 @@ func withPgx(ctx context.Context, customer string, call hedgerow.QueuedCall, com
 func withDatabaseSQL(ctx context.Context, customer string, call hedgerow.QueuedCall, commits bool) error {
 	tx := must(must(sql.Open("postgres", os.Getenv("DATABASE_URL"))).BeginTx(ctx, nil))
 	must(tx.ExecContext(ctx, "INSERT INTO customers VALUES ($1)", customer))
-	must(tx.ExecContext(ctx, "SELECT hedgerow.call_subscription($1, $2)", call.Key, call.Message))
+	must(tx.ExecContext(ctx, "SELECT hedgerow.queue_subscriptions($1, $2)", call.Key, call.Message))
 	if commits {
 		return tx.Commit()
 	}

@@ -186,6 +186,7 @@ const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-hist
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
 const SCHEDULES_BEHIND_NGINX = "test/interop/schedules-behind-nginx.test.ts";
+const LOCKS_BEHIND_NGINX = "test/interop/locks-behind-nginx.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 /** Files of the timed parts with untimed tests that CI lacks, or runs on only one store. */
@@ -223,6 +224,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAILING_ALARMS,
   JOBS_DUE_TOGETHER,
   SCHEDULES_BEHIND_NGINX,
+  LOCKS_BEHIND_NGINX,
   DELETED_ACTORS,
   BULK_TRIALS,
   SPILL_STOPS,
@@ -392,9 +394,9 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   renewals: {
-    files: ["test/client-rules/faults/*.test.ts"],
+    files: ["test/client-rules/faults/*.test.ts", LOCKS_BEHIND_NGINX],
     lanes: 2,
-    needs: CLIENT_NEEDS,
+    needs: ["nginx", ...CLIENT_NEEDS],
     isLong: true,
   },
   attach: {

@@ -30,6 +30,8 @@ export interface DecodedRequest {
   readonly fields: JsonObject;
   /** The methods of a batch's calls. */
   readonly batched: readonly DescMethod[];
+  /** The timeouts of a batch's calls, in milliseconds. */
+  readonly timeoutsMs?: readonly number[];
   /** Size of the encoded request. */
   readonly bytes: number;
 }
@@ -56,7 +58,8 @@ export function decodeRequest(url: string, body: string): DecodedRequest {
     ...jsonOf(methodNamed(method).input, request),
   }));
   const batched = calls.map((call) => methodNamed(call.method));
-  return { ...sent, fields: { calls: decoded }, batched };
+  const timeoutsMs = calls.map((call) => call.timeoutMs);
+  return { ...sent, fields: { calls: decoded }, batched, timeoutsMs };
 }
 
 export async function encodeResponse(

@@ -1,4 +1,5 @@
 // The cells of the table: each kind of claim, in each number, under each fault, by each route.
+import type { ClientName } from "../runner-commands.ts";
 import type { NodeState } from "./fake-node.ts";
 import type { ClaimKind } from "./lease-store.ts";
 
@@ -14,7 +15,10 @@ export interface Cell {
   readonly nodes: readonly Timeline[];
   /** With "addresses" one pod has the address of each node, and begins at "a". Two pods share a "balancer". */
   readonly route: "addresses" | "balancer";
-  /** Maximum calls in flight of one pod. Each call of a batch counts, and a call that renews many claims counts once. */
+  /**
+   * Maximum calls in flight of one pod for claims that no response has renewed since. Each call of a batch counts, and a
+   * call that renews many claims counts once.
+   */
   readonly maxCalls: number;
   /** Maximum calls in flight that name the same claim. */
   readonly maxCallsOfClaim: number;
@@ -25,12 +29,12 @@ export const FAULT_AT_MS = 3_000;
 /** A claim that the last change of a timeline has cut off expires before this time. */
 export const END_AT_MS = 20_000;
 
+// The limits of src/client/lease/DESIGN.md.
 /** A renewal leaves after each 1/32 of the lease, and times out after half of it. The client aborts it a moment later. */
 const MAX_CALLS_OF_CLAIM = 17;
-/** Up to 16 claims have calls of their own. More claims must not need more calls. */
-const MAX_CALLS = 16 * MAX_CALLS_OF_CLAIM;
-/** Further calls for each claim if a node is older, since that needs a call for each. Four are due within one timeout. */
-const MAX_CALLS_AT_OLDER_NODES = 4;
+const MAX_DUPLICATES = 256;
+/** 16 claims with calls of their own, and a shared call. At an older node each claim needs its own. */
+const MAX_GROUPS = 17;
 
 const OLDER: NodeState = { isOlder: true };
 const KILLED: NodeState = { outage: "killed" };
@@ -69,7 +73,7 @@ export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, no
       (["addresses", "balancer"] as const).map((route) => ({
         name: `${kind}s, ${count} ${ROUTES[route]}, outlast ${fault}`,
         ...{ kind, count, nodes, route },
-        maxCalls: MAX_CALLS + (hasOlderNode(nodes) ? MAX_CALLS_AT_OLDER_NODES * count : 0),
+        maxCalls: MAX_DUPLICATES + (hasOlderNode(nodes) ? count + 1 : MAX_GROUPS),
         maxCallsOfClaim: MAX_CALLS_OF_CLAIM,
       })),
     ),
@@ -77,9 +81,11 @@ export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, no
 );
 
 /** The cheap cells, and those in which pods fall into step. The extended suite has all. */
-export function isInCi({ kind, count, nodes, route }: Cell): boolean {
-  if (route === "addresses") return count === 1 || count === 17;
-  return nodes === FAULTS["a frozen node"] && (count === 17 || (count === 300 && kind === "lock"));
+export function isInCi({ kind, count, nodes, route }: Cell, client: ClientName): boolean {
+  if (route === "addresses") return count === 1 || (count === 17 && kind !== "permit");
+  if (!nodes.flat().some(([, { outage }]) => outage === "frozen")) return false;
+  if (count === 17) return !hasOlderNode(nodes);
+  return count === 300 && kind === "lock" && !client.startsWith("Python"); // its runner is slow
 }
 
 function hasOlderNode(nodes: Cell["nodes"]): boolean {

@@ -13,6 +13,12 @@ export interface Routed {
   readonly dueMs: number;
 }
 
+export interface Served {
+  readonly part: ResponsePart;
+  /** The names of the claims that the response renews. */
+  readonly renewed: readonly string[];
+}
+
 /**
  * The nodes of a cell, with their store and their balancer. The balancer sends each request to the next node. It has no
  * health checks and no retries, so it hides no fault.
@@ -37,14 +43,19 @@ export class FakeCluster {
   }
 
   /** Returns null if no response ever comes. */
-  async serve(request: DecodedRequest, { node, dueMs }: Routed): Promise<ResponsePart | null> {
+  async serve(request: DecodedRequest, { node, dueMs }: Routed): Promise<Served | null> {
     const state = this.#stateOf(node, dueMs);
-    const response = new FakeNode(this.store, state, dueMs).respond(request);
+    const fake = new FakeNode(this.store, state, dueMs);
+    const response = fake.respond(request);
     if (response === "nothing") return null;
-    if (this.cell.route === "balancer")
-      return encodeResponse(request, state.outage === "killed" ? { proxyStatus: 502 } : response);
-    const part = await encodeResponse(request, response);
-    return state.isLeaving ? { ...part, headers: { ...part.headers, connection: "close" } } : part;
+    const isBalanced = this.cell.route === "balancer";
+    const isBadGateway = isBalanced && state.outage === "killed";
+    const part = await encodeResponse(request, isBadGateway ? { proxyStatus: 502 } : response);
+    const closing = state.isLeaving && !isBalanced && { connection: "close" };
+    return {
+      part: { ...part, ...(closing && { headers: { ...part.headers, ...closing } }) },
+      renewed: fake.renewed,
+    };
   }
 
   /** The node's state in words, for the history of a failure. */

@@ -51,6 +51,9 @@ export function claimsOf(call: NodeCall): string[] {
 
 /** A node at one moment. Its methods throw if a call shows that a claim is lost. */
 export class FakeNode {
+  /** The names of the claims that the node's responses confirm. */
+  readonly renewed: string[] = [];
+
   constructor(
     private readonly store: LeaseStore,
     private readonly state: NodeState,
@@ -118,6 +121,7 @@ export class FakeNode {
   }
 
   #renew(kind: ClaimKind, { name = "", token = "", hold = token }: NodeCall): Fields {
+    this.renewed.push(name);
     if (!this.state.forgetsRenewals) this.store.renew(kind, name, hold, this.nowMs);
     return leaseOf(kind);
   }

@@ -11,9 +11,19 @@ const MAX_REQUESTS_AT_ONCE = 2_000;
 const SECOND_HALF_AFTER_MS = 300;
 /** A runner's clock may stop this many milliseconds before its target. */
 const ROUNDING_MS = 0.01;
+/** A request has its timeouts in whole milliseconds. */
+const TIMEOUT_ROUNDING_MS = 1;
+
+interface OpenCall {
+  /** The names of its claims. */
+  readonly claims: readonly string[];
+  /** A call in a batch ends at its own timeout, even if the batch stays open. */
+  readonly endsAtMs: number;
+}
 
 interface OpenRequest extends Routed {
   readonly request: DecodedRequest;
+  readonly calls: readonly OpenCall[];
 }
 
 export interface PodOptions {
@@ -37,6 +47,9 @@ export class Pod {
   readonly #open = new Map<number, OpenRequest>();
   /** The requests that a node has yet to serve. A node also serves an aborted one. */
   readonly #unserved = new Map<number, OpenRequest>();
+  /** For each claim, the number of the pod's requests before the last response that has renewed it. */
+  readonly #renewedAfter = new Map<string, number>();
+  #requests = 0;
   #requestsAtOnce = 0;
   #heldClaims = 0;
 
@@ -59,8 +72,9 @@ export class Pod {
 
   /** Handles the present moment, or else lets time pass until the next event. */
   async step(): Promise<void> {
+    const hasSent = this.#events.some(({ event }) => event === "request");
     for (const event of this.#events.splice(0)) this.#handle(event);
-    if (this.nowMs >= FAULT_AT_MS) this.#checkCallsInFlight();
+    if (hasSent && this.nowMs >= FAULT_AT_MS) this.#checkCallsInFlight();
     const commands = [...this.#takeDueCalls(), ...(await this.#takeDueResponses())];
     if (commands.length > 0) return await this.#run({ do: "together", commands });
     const dueTimes = Array.from(this.#unserved.values(), ({ dueMs }) => dueMs);
@@ -96,11 +110,16 @@ export class Pod {
     const { name, cluster, history } = this.options;
     if (++this.#requestsAtOnce > MAX_REQUESTS_AT_ONCE)
       throw new Error(`too many calls: ${name} retries without a pause`);
-    const open = { request, ...cluster.route(request, this.nowMs) };
+    this.#requests = Math.max(this.#requests, number + 1);
+    const calls = callsOf(request).map((call, i) => ({
+      method: call.method,
+      claims: claimsOf(call),
+      endsAtMs: this.nowMs + (request.timeoutsMs?.[i] || Infinity),
+    }));
+    const open = { request, calls, ...cluster.route(request, this.nowMs) };
     this.#open.set(number, open);
     this.#unserved.set(number, open);
-    const calls = callsOf(request);
-    const [first, ...others] = calls.flatMap(claimsOf);
+    const [first, ...others] = calls.flatMap(({ claims }) => claims);
     const claims = others.length > 0 ? `${first} and ${others.length} more` : (first ?? "no claim");
     const time = this.nowMs.toFixed(0).padStart(7);
     history.push(
@@ -119,19 +138,28 @@ export class Pod {
     for (const [number, open] of this.#unserved) {
       if (open.dueMs > this.nowMs + ROUNDING_MS) continue;
       this.#unserved.delete(number);
-      const part = await this.options.cluster.serve(open.request, open);
-      if (part !== null && this.#open.delete(number))
-        responses.push({ do: "respond", number, part });
+      const served = await this.options.cluster.serve(open.request, open);
+      if (served === null || !this.#open.delete(number)) continue;
+      responses.push({ do: "respond", number, part: served.part });
+      for (const claim of served.renewed) this.#renewedAfter.set(claim, this.#requests);
     }
     return responses;
   }
 
   #checkCallsInFlight(): void {
     const { name, cell } = this.options;
-    const calls = [...this.#open.values()].flatMap(({ request }) => callsOf(request));
-    if (calls.length > cell.maxCalls)
-      throw new Error(`too many calls: ${name} has ${calls.length} in flight`);
-    for (const [claim, { length }] of Map.groupBy(calls.flatMap(claimsOf), (each) => each))
+    const inFlight = [...this.#open].flatMap(([number, { calls }]) =>
+      calls.flatMap(({ claims, endsAtMs }) =>
+        endsAtMs > this.nowMs + TIMEOUT_ROUNDING_MS ? [{ number, claims }] : [],
+      ),
+    );
+    const awaited = inFlight.filter(({ number, claims }) =>
+      claims.some((claim) => (this.#renewedAfter.get(claim) ?? 0) <= number),
+    );
+    if (awaited.length > cell.maxCalls)
+      throw new Error(`too many calls: ${name} has ${awaited.length} in flight`);
+    const claims = inFlight.flatMap((call) => call.claims);
+    for (const [claim, { length }] of Map.groupBy(claims, (each) => each))
       if (length > cell.maxCallsOfClaim)
         throw new Error(`too many calls: ${claim} is in ${length} at once`);
   }

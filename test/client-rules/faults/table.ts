@@ -57,7 +57,7 @@ export function testFaults(client: ClientName): void {
 
   describe(client, () => {
     const pool = new RunnerPool(client, chosenRelease());
-    for (const cell of LONG ? CELLS : CELLS.filter(isInCi))
+    for (const cell of LONG ? CELLS : CELLS.filter((each) => isInCi(each, client)))
       test(cell.name, () => play(pool, cell), CELL_MS);
     for (const [name, cell, problem] of CONTROLS)
       test(`control: ${name}`, expectFailure(pool, cell, problem), CELL_MS);

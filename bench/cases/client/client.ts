@@ -24,6 +24,7 @@
 // each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
 import {
+  RELEASE_30618175,
   RELEASE_32E72245,
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,
@@ -303,6 +304,7 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
     judge: (results) => [
       ...meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
       ...meanAtLeastOf(results, OURS, 0.97, RELEASE_32E72245.name),
+      ...meanAtLeastOf(results, OURS, 0.95, RELEASE_30618175.name),
     ],
     overview(results) {
       const figures = figuresOf(results);

@@ -1,7 +1,7 @@
 // Checks that a healthy holder of thousands of claims loses none when nodes change, and measures the cost of its renewals.
 // `--rounds` is the number of events of each kind, and `--count` that of a client's claims of each kind.
 import { findPostgres } from "../../../test/kit/postgres/server.ts";
-import { RELEASE_FAB46E51 } from "../../../test/kit/released.ts";
+import { RELEASE_30618175, RELEASE_FAB46E51 } from "../../../test/kit/released.ts";
 import {
   NotHere,
   type ScriptedBenchmark,
@@ -19,15 +19,27 @@ const CLAIMS_OF_A_KIND = 667;
 const IDLE_LOCKS = 10_000;
 const WARM_UP_MS = 3_000;
 const CALM_MS = 4_500;
+/** Linux counts CPU time in steps of 10 ms, and an idle client needs only two of them in a second. */
+const IDLE_MS = 15_000;
+/** Maximum CPU time of idle locks, as a multiple of 0.10.0's. */
+const MAX_IDLE_RATIO = 1.1;
+const TITLE_WIDTH = 40;
 const COLUMN_WIDTH = 12;
 
+/** The last release whose nodes and clients renew each lock and permit by a call of its own. */
 const older = (): Promise<string> => buildRelease(RELEASE_FAB46E51);
+const withGroups = (): Promise<string> => buildRelease(RELEASE_30618175);
 const current = (): Promise<string> => buildBinary(repository).then(() => repository);
 
 const BUILDS = {
   today: async () => ({ nodes: await current(), clients: repository }),
   "0.9.0": async () => ({ nodes: await older(), clients: await older() }),
+  "0.10.0": async () => ({ nodes: await withGroups(), clients: await withGroups() }),
   "older nodes": async () => ({ nodes: await older(), clients: repository }),
+  "older nodes, clients of 0.10.0": async () => ({
+    nodes: await older(),
+    clients: await withGroups(),
+  }),
   "older clients": async () => ({ nodes: await current(), clients: await older() }),
 } satisfies Record<string, () => Promise<Builds>>;
 type BuildName = keyof typeof BUILDS;
@@ -44,7 +56,7 @@ class Report {
 
   add(title: string, period: Period): Period {
     const row = (first: string, cells: readonly (string | number)[]): string =>
-      first.padEnd(24) + cells.map((cell) => `${cell}`.padStart(COLUMN_WIDTH)).join("");
+      first.padEnd(TITLE_WIDTH) + cells.map((cell) => `${cell}`.padStart(COLUMN_WIDTH)).join("");
     const { lost, seconds, perSecond, losses } = period;
     const header = row("", ["lost", "seconds", ...Object.keys(perSecond)]);
     if (header !== this.#header)
@@ -57,13 +69,13 @@ class Report {
   }
 }
 
-/** All events share one cluster. Before each, the clients take again what they have lost. */
+/** Returns the number of lost claims. All events share one cluster. Before each, the clients take again what they have lost. */
 async function runEvents(
   build: BuildName,
   events: readonly EventName[],
   { rounds, count = CLAIMS_OF_A_KIND }: ScriptOptions,
   report: Report,
-): Promise<Verdict[]> {
+): Promise<number> {
   await using stack = new AsyncDisposableStack();
   const job = { kinds: KINDS, count, readsSignals: true };
   const load = await HeldLoad.start(stack, await BUILDS[build](), LANGUAGES, job);
@@ -76,11 +88,26 @@ async function runEvents(
       report.add(`${event}, ${build}`, await load.measure(() => EVENTS[event](load)));
     }
   }
-  if (build !== "today") return [];
   report.add(`calm, ${build}`, await load.measure(() => Bun.sleep(CALM_MS)));
-  const lost = await load.holdAll();
-  const text = `${rounds * events.length} events cost none of ${count} claims of each kind in each client`;
-  return [{ text, figure: lost, met: lost === 0 }];
+  return await load.holdAll();
+}
+
+/** `lost` has the losses of each build that has run. */
+function judgeLosses(
+  lost: Partial<Record<BuildName, number>>,
+  { rounds, count = CLAIMS_OF_A_KIND }: ScriptOptions,
+): Verdict[] {
+  const { today, "older nodes": onOlder, "older nodes, clients of 0.10.0": limit } = lost;
+  const verdicts: Verdict[] = [];
+  if (today !== undefined) {
+    const text = `${rounds} rounds of events cost none of ${count} claims of each kind in each client`;
+    verdicts.push({ text, figure: today, met: today === 0 });
+  }
+  if (onOlder !== undefined && limit !== undefined) {
+    const text = `on 0.9.0's nodes the clients lose at most ${limit} claims, as those of 0.10.0 do`;
+    verdicts.push({ text, figure: onOlder, met: onOlder <= limit });
+  }
+  return verdicts;
 }
 
 async function runIdleLocks(
@@ -96,16 +123,16 @@ async function runIdleLocks(
     await Bun.sleep(WARM_UP_MS);
     const periods: Period[] = [];
     while (periods.length < rounds)
-      periods.push(report.add(`idle, ${build}`, await load.measure(() => Bun.sleep(CALM_MS))));
+      periods.push(report.add(`idle, ${build}`, await load.measure(() => Bun.sleep(IDLE_MS))));
     return periods;
   };
-  const [before, today] = [await measure("0.9.0"), await measure("today")];
+  const [before, today] = [await measure("0.10.0"), await measure("today")];
   // A lost lock costs no renewals, so it would improve the ratio.
   const isWhole = sum(today.map(({ lost }) => lost)) === 0;
-  return Object.entries({ [language]: 0.25, nodes: 1, database: 1 }).map(([party, limit]) => {
+  return [language, "nodes", "database"].map((party) => {
     const figure = medianOf(today, party) / medianOf(before, party);
-    const text = `${count} idle locks in ${language}: CPU time of ${party} at most ${limit} of 0.9.0's`;
-    return { text, figure, met: isWhole && figure <= limit };
+    const text = `${count} idle locks in ${language}: CPU time of ${party} at most ${MAX_IDLE_RATIO} times 0.10.0's`;
+    return { text, figure, met: isWhole && figure <= MAX_IDLE_RATIO };
   });
 }
 
@@ -125,11 +152,12 @@ export const benchmark: ScriptedBenchmark = {
     if (findPostgres() === null)
       throw new NotHere("there is no PostgreSQL: apt-get install postgresql");
     const report = new Report(print);
-    const targets: Verdict[] = [];
+    const lost: Partial<Record<BuildName, number>> = {};
     for (const build of BUILD_NAMES) {
       const events = EVENT_NAMES.filter((event) => titles.includes(`${event}, ${build}`));
-      if (events.length > 0) targets.push(...(await runEvents(build, events, options, report)));
+      if (events.length > 0) lost[build] = await runEvents(build, events, options, report);
     }
+    const targets = judgeLosses(lost, options);
     for (const language of LANGUAGES.filter((each) => titles.includes(`idle locks, ${each}`)))
       targets.push(...(await runIdleLocks(language, options, report)));
     return { cases: report.periods, targets };

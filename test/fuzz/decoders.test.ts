@@ -26,6 +26,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/drill": "decodes data of other processes of the same drill",
   "cli/exit.ts": "parses the end of an error's message",
   "cli/find-token.ts": "takes a token from its line with one pattern",
+  "cli/inbox/discard-prefix.ts":
+    "only compares a message's method, and skips a message that is not JSON",
   "cli/k8s/login-file.ts": "splits a checked URL at its question mark",
   "cli/k8s/options.ts": "command-line.test.ts",
   "cli/k8s/root-cert.ts": "copies PEM blocks into a manifest, and decodes none",
@@ -117,6 +119,10 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "states/call-records.ts": "finds the first line of a reply, and leaves any other reply whole",
   "states/canonical-json.ts": "canonical-json.test.ts",
   "states/inbox/admin/listed-call.ts": "cursors.test.ts",
+  "store/postgres/inbox/inbox-ddl.ts":
+    "matches a function's body with two patterns, and skips any other function",
+  "store/postgres/inbox/inbox-setup.ts": "takes the fix from an error's message with one pattern",
+  "store/queue-grants.ts": "flags.test.ts",
   "store/postgres/connection/address.ts": "flags.test.ts",
   "store/postgres/connection/follow-user.ts":
     "compares the user of a login that is already decoded",

@@ -63,9 +63,7 @@ function promiseWithResolvers() {
   const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
   return { promise, resolve, reject };
 }
-function utf8Length(text) {
-  return new TextEncoder().encode(text).length;
-}`,
+var utf8Length = globalThis.Buffer?.byteLength ?? ((text) => new TextEncoder().encode(text).length);`,
 };
 
 /** In CommonJS, Bun would replace `import.meta.url` by the source's path on this machine. */
@@ -119,8 +117,6 @@ async function writeSocketIo(): Promise<void> {
     packages: "external" as const,
     target: "node" as const,
     ...SHIMS,
-    // The adapter measures each event, and Node's own `Buffer.byteLength` makes no copy for that.
-    define: { "Promise.withResolvers": SHIMS.define["Promise.withResolvers"] },
   };
   await Promise.all([
     Bun.build({ ...common, naming: "socket-io.js", format: "esm" }),

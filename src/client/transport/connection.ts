@@ -80,6 +80,9 @@ export function codecOf(method: DescMethod): Codec {
   return codec;
 }
 
+/** A call's own headers. Node's `Headers` checks and sorts its entries, so a map is cheaper. */
+type RequestHeader = Headers | Map<string, string>;
+
 export interface PlainResponse<T = Message> {
   readonly header: Headers;
   readonly message: T;
@@ -95,13 +98,14 @@ export async function plainCall(
   request: Uint8Array,
   attempt: Operation,
 ): Promise<PlainResponse> {
-  const header = new Headers();
+  const header = new Map<string, string>();
   header.set("content-type", "application/proto");
   header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
     if (options.interceptors?.length) {
       const message = codecOf(method).request.parse(request);
-      return await connectionTo(options).unary(method, attempt.signal, undefined, header, message);
+      const { unary } = connectionTo(options);
+      return await unary(method, attempt.signal, undefined, [...header], message);
     }
     const response = await post(options, method, header, request, attempt.signal);
     // With the length, each chunk is garbage at once, which is cheaper to collect.
@@ -174,7 +178,7 @@ export async function* messagesOf<T>(
 function post(
   options: NodeConnectionOptions,
   { parent, name }: DescMethod,
-  header: Headers,
+  header: RequestHeader,
   bytes: Uint8Array,
   signal: AbortSignal,
 ): Promise<UniversalClientResponse> {
@@ -259,7 +263,7 @@ function unsentError(cause: ConnectError): HedgerowError | null {
 
 async function sendRequest(
   { url, http, headers, graceMs = 0 }: NodeConnectionOptions,
-  request: UniversalClientRequest,
+  request: Omit<UniversalClientRequest, "header"> & { readonly header: RequestHeader },
   isStreamed: boolean,
 ): Promise<UniversalClientResponse> {
   const all = await headers().catch((error) => {

@@ -1,11 +1,6 @@
-import { create } from "@bufbuild/protobuf";
 import { Deadlines, type Expiring } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
-import {
-  type PublishRequest,
-  PublishRequestSchema,
-  type TopicMessage,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { PublishRequest, TopicMessage } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_PUBLISH_BYTES, MAX_PUBLISH_MESSAGES } from "../../limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { onAbort } from "../../runtime/abort.ts";
@@ -180,8 +175,8 @@ export class TopicPublisher {
     request.state = "in flight";
     const messages = Array.from(request.calls, ({ message }) => message);
     request.sent = messages;
-    const fields = { publisher: this.#id, sequence: this.#sequence };
-    return { ...create(PublishRequestSchema, fields), messages };
+    const $typeName = "hedgerow.v1.PublishRequest";
+    return { $typeName, publisher: this.#id, sequence: this.#sequence, messages };
   }
 
   #senderWith(authorization: string | undefined): Calls {

@@ -229,6 +229,13 @@ test("a local event with acknowledgements waits for no other server", async () =
   expect(await a.io.local.timeout(5_000).emitWithAck("id")).toHaveLength(1);
 });
 
+test("a request ends without an error when the server that it awaits closes", async () => {
+  const [a, b] = await twoPods();
+  await a.io.fetchSockets();
+  b.io.on("ask", () => void b.io.close());
+  expect(await a.io.serverSideEmitWithAck("ask")).toEqual([]);
+});
+
 test("a request after the server's close still gets its responses", async () => {
   const [a, b] = await twoPods();
   await b.join();

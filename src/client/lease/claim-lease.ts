@@ -104,7 +104,8 @@ export class ClaimLease {
   }
 
   async renewAlone(call: RenewalCall): Promise<LeaseOutcome> {
-    const { open, abort } = (this.#ownCalls ??= { open: new Set(), abort: new AbortController() });
+    this.#ownCalls ??= { open: new Set(), abort: new AbortController() };
+    const { open, abort } = this.#ownCalls;
     const renewal = this.grant.renew({ ...call, signal: abort.signal });
     open.add(renewal);
     const lease = await renewal.finally(() => open.delete(renewal));

@@ -103,14 +103,15 @@ type Client struct {
 	// The goroutines of the feeds and the publisher, and those that close spill writers.
 	background gate
 
-	// closing ends when Close starts, and ends tasks and schedules. jobsEnded ends the other waits and work, since a job
-	// may use locks until its grace is over. closed ends last, and ends all requests.
-	closing, jobsEnded, closed         context.Context
-	startClose, endClaims, finishClose context.CancelFunc
-	jobs, waits, calls                 gate
-	closeOnce                          sync.Once
-	programWaits                       *programWaits
-	programWork                        programWork
+	// closeBegun ends when Close starts, and ends schedules. closing ends once the process has detached, and ends tasks.
+	// jobsEnded ends the other waits and work, since a job may use locks until its grace is over. closed ends last, and ends
+	// all requests.
+	closeBegun, closing, jobsEnded, closed         context.Context
+	beginClose, startClose, endClaims, finishClose context.CancelFunc
+	jobs, waits, calls                             gate
+	closeOnce                                      sync.Once
+	programWaits                                   *programWaits
+	programWork                                    programWork
 	// For the client of an AttachedNode: the first step of Close, and the grants. Else nil.
 	detach func()
 	grants *grantSet
@@ -149,6 +150,7 @@ func Connect(config Config) (*Client, error) {
 	}
 	c.claimGroups = newClaimGroups(c)
 	c.current.Store(c.endpoints[0])
+	c.closeBegun, c.beginClose = context.WithCancel(context.Background())
 	c.closing, c.startClose = context.WithCancel(context.Background())
 	c.jobsEnded, c.endClaims = context.WithCancel(context.Background())
 	c.closed, c.finishClose = context.WithCancel(context.Background())
@@ -174,11 +176,11 @@ func (config Config) check() error {
 // Close ends the client's waits, tasks, schedules, streams, watches and subscriptions, and releases its locks, permits and
 // ephemeral keys. Open spill writers have 2 seconds to flush.
 //
-// Work under a lock or permit has 5 seconds to return, or its claim is left to expire. Before that, a job has its
-// [Grace] and 5 seconds, and may use locks. If work has not returned after 3 of its 5 seconds, all waits for locks, permits,
+// A job has its [Grace], and may use locks. After the last grace, jobs have 5 seconds to return. Then work under a lock or
+// permit has 5 seconds, or its claim is left to expire. After 3 of either 5 seconds, all waits for locks, permits,
 // watches, subscriptions and streams fail with [ErrStopped]. So do all calls after Close.
 //
-// Called by a job, task or handler, Close returns at once, and the client closes when that work has returned. From other
+// Called by one of this client's jobs, tasks or handlers, Close returns at once, and the client closes when that work has returned. From other
 // work under a lock or permit, call it with `go`.
 //
 // An [AttachedNode] first gives its running handlers half a second. Then it gives up its leadership and keys, and waits
@@ -186,8 +188,9 @@ func (config Config) check() error {
 //
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {
-	if c.programWork.isCaller() {
-		c.programWork.hasClosedClient.Store(true)
+	if call := c.programWork.on(goroutineID()); call != nil {
+		call.hasClosedClient.Store(true)
+		c.beginClose() // before the work returns
 		go c.closeOnce.Do(c.closeInOrder)
 	} else {
 		c.closeOnce.Do(c.closeInOrder)
@@ -196,6 +199,7 @@ func (c *Client) Close() error {
 }
 
 func (c *Client) closeInOrder() {
+	c.beginClose() // first, or a job that returns early for the program's shutdown would count as successful
 	if c.detach != nil {
 		c.detach()
 	}

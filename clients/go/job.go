@@ -14,10 +14,9 @@ const (
 	// Time that a job gets to return after its context has ended. A job that has timed out is then reported, even if it
 	// still runs.
 	jobStopTimeout = 5 * time.Second
-	// Minimum time between the end of a schedule and the end of its job's context. Without it, a job whose last action
-	// ends its own schedule or closes its client would count as interrupted, and run again. The minimum does not apply
-	// if other code calls Close: a job that notices the program's shutdown and returns early would then count as
-	// successful.
+	// Minimum grace of a job that ends its own schedule or closes its client. If that is its last action, it would otherwise
+	// count as interrupted, and run again. No other job gets this time: one that notices the program's shutdown and returns
+	// early would count as successful.
 	minJobGrace = 250 * time.Millisecond
 )
 
@@ -51,16 +50,29 @@ func (s *schedule) awaitAttemptEnd(attempt func()) {
 // or Close, callJob waits at most jobStopTimeout longer for the job.
 func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err error) {
 	c := s.client
+	if !c.programWaits.jobsInGrace.enter() {
+		return OutcomeInterrupted, closedError()
+	}
 	jobCtx, cancel := run.Held.claim.bind(context.WithoutCancel(ctx))
 	defer cancel(nil)
+	context.AfterFunc(jobCtx, c.programWaits.jobsInGrace.leave)
 	// limit ends at the job's timeout, or when its lock is lost. Unlike jobCtx, it does not end with the schedule.
 	limit, endLimit := run.Held.claim.bind(context.Background())
 	defer endLimit(nil)
-	stopFollowing := context.AfterFunc(ctx, func() {
-		s.awaitGrace(jobCtx)
+	call := &workCall{}
+	// Closed when the schedule has ended, if the job has a grace.
+	hasGrace := make(chan struct{})
+	defer context.AfterFunc(ctx, func() {
+		grace := s.grace
+		if s.wasEndedBy(ctx, call) {
+			grace = max(grace, minJobGrace)
+		}
+		if grace > 0 {
+			close(hasGrace)
+			sleep(jobCtx, grace)
+		}
 		cancel(context.Cause(ctx))
-	})
-	defer stopFollowing()
+	})()
 	timedOut := newError(ErrTimeout, context.DeadlineExceeded, "the job has not ended within %v", s.timeout)
 	if s.timeout > 0 {
 		defer time.AfterFunc(s.timeout, func() { endLimit(timedOut); cancel(timedOut) }).Stop()
@@ -72,7 +84,17 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	job := func() error { return s.job(jobCtx, run) }
 	go callDetectingGoexit(s.logger, "a scheduled job",
 		func() {
-			c.programWork.run(func() { jobErr = callRecovering(s.logger, "a scheduled job", job) })
+			c.programWork.runAs(call, func() {
+				jobErr = callRecovering(s.logger, "a scheduled job", job)
+				if !s.hasEnded() {
+					return
+				}
+				// The job may have returned early for the program's shutdown, before its own context could end.
+				select {
+				case <-hasGrace:
+				case <-jobCtx.Done():
+				}
+			})
 			close(returned)
 		},
 		func() { jobErr = errGoexit; close(returned) })
@@ -96,28 +118,24 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 		// context alive. The stopping program may have closed the job's database, for example, and that is no failure
 		// of the job.
 		return OutcomeInterrupted, fmt.Errorf("the schedule has ended: %v", jobErr)
-	case c.programWaits.hasCaused(jobErr):
-		return OutcomeInterrupted, closedError()
 	}
 	return OutcomeFailed, jobErr
 }
 
-// awaitGrace is called when the schedule has ended, and returns when the job's context must end: after the time of the
-// option Grace, but at least minJobGrace. That minimum is cut short by a Close from outside the client's jobs, tasks
-// and handlers.
-func (s *schedule) awaitGrace(jobCtx context.Context) {
-	c := s.client
-	minGrace, stop := context.WithTimeout(jobCtx, minJobGrace)
-	defer stop()
-	sleep(jobCtx, s.grace)
-	if await(minGrace, c.closing.Done()) && c.programWork.hasClosedClient.Load() {
-		<-minGrace.Done()
-	}
+// hasEnded reports whether the schedule has ended. The context of its loop follows a moment later.
+func (s *schedule) hasEnded() bool { return s.caller.Err() != nil || s.client.closeBegun.Err() != nil }
+
+// wasEndedBy reports whether this call of the job has ended ctx, the context of the schedule's loop. Only a function of
+// context.AfterFunc for ctx may call it.
+func (s *schedule) wasEndedBy(ctx context.Context, call *workCall) bool {
+	// If ctx belongs to a lock, the job's goroutine may only have been the first to notice its loss.
+	hasCanceled := s.client.programWork.on(creatorID()) == call && !errors.Is(context.Cause(ctx), ErrClaimLost)
+	return hasCanceled || call.hasClosedClient.Load()
 }
 
 // awaitSignaledJob waits for a job whose context has ended, and reports whether the job has returned. It gives up
-// jobStopTimeout after limit has ended (by the job's timeout or the loss of its lock), or after the client has begun to
-// close. If only the context of Schedule has ended, it keeps waiting, and the job keeps its lock, so no other attempt
+// jobStopTimeout after limit has ended (by the job's timeout or the loss of its lock), or after the last grace in a closing
+// client. If only the context of Schedule has ended, it keeps waiting, and the job keeps its lock, so no other attempt
 // starts. cause says why limit has ended, and is nil if the job's return or Close came first.
 func (s *schedule) awaitSignaledJob(returned <-chan struct{}, limit context.Context) (hasReturned bool, cause error) {
 	c := s.client
@@ -130,8 +148,10 @@ func (s *schedule) awaitSignaledJob(returned <-chan struct{}, limit context.Cont
 		select {
 		case <-returned:
 		case <-limit.Done():
-		case <-c.closing.Done():
+		case <-c.closeBegun.Done():
+			timer.Stop()
 			defer c.programWaits.endIfStuck()()
+			return !c.programWaits.outlasts(returned, jobStopTimeout), nil
 		}
 		timer.Stop()
 	}

@@ -2,31 +2,36 @@ package hedgerow
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 )
 
-// Time after the end of its context from which work counts as stuck in a wait. The work then has 2 seconds left to return.
-// An earlier end would fail the program's other waits whenever some work takes a moment to clean up.
+// Time after the end of its context, and after the last grace, from which work counts as stuck in a wait. It then has 2
+// seconds left to return. An earlier end would fail the program's other waits whenever some work takes a moment to clean up.
 const endWaitsTime = 3 * time.Second
 
 // programWaits ends the program's waits that have no end of their own: those for locks, permits, watches, subscriptions
 // and streams.
 //
 // A job that waits with another context than its own cannot return when its client closes, and would count as crashed. A
-// wait does not tell which work it belongs to, so Close ends all waits while any work is stuck.
+// wait does not tell which work it belongs to, so Close ends all waits while any work is stuck. A job within its grace may
+// need its waits, so no work counts as stuck before the last grace is over.
 type programWaits struct {
+	// The running jobs whose contexts have not ended.
+	jobsInGrace gate
+	// Closes jobsInGrace. Returns a channel that closes when the last grace is over.
+	gracesEnded func() <-chan struct{}
+
 	mu     sync.Mutex
 	ctx    context.Context
 	cancel context.CancelFunc
 	// Number of jobs, tasks and handlers that are stuck.
-	stuck         int
-	hasEndedWaits bool
+	stuck int
 }
 
 func newProgramWaits() *programWaits {
 	w := &programWaits{}
+	w.gracesEnded = sync.OnceValue(w.jobsInGrace.close)
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	return w
 }
@@ -43,36 +48,45 @@ func (w *programWaits) bind(ctx context.Context) (context.Context, context.Cance
 	return untilStopped(ctx, w.current())
 }
 
-// endIfStuck is called when Close has ended the context of some work. It ends the waits after endWaitsTime, unless the
-// caller reports the end of that work first.
-func (w *programWaits) endIfStuck() (onWorkEnded func()) {
-	hasEnded, isStuck := false, false
-	timer := time.AfterFunc(endWaitsTime, func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if isStuck = !hasEnded; isStuck {
-			w.stuck++
-			w.hasEndedWaits = true
-			w.cancel()
-		}
-	})
-	return func() {
-		timer.Stop()
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if hasEnded = true; !isStuck {
-			return
-		}
-		if w.stuck--; w.stuck == 0 { // a job within its grace may need further locks
-			w.ctx, w.cancel = context.WithCancel(context.Background())
-		}
+// outlasts waits until limit has passed since the last grace is over. It returns false if ended closes first. Only a
+// closing client may call it.
+func (w *programWaits) outlasts(ended <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-w.gracesEnded():
+	case <-ended:
+		return false
+	}
+	select {
+	case <-time.After(limit):
+		return !poll(ended)
+	case <-ended:
+		return false
 	}
 }
 
-// hasCaused reports whether err may be that of a wait which was ended because of stuck work.
-func (w *programWaits) hasCaused(err error) bool {
-	w.mu.Lock()
-	hasEndedWaits := w.hasEndedWaits
-	w.mu.Unlock()
-	return hasEndedWaits && errors.Is(err, ErrStopped)
+// endIfStuck is called when Close has ended the context of some work. It ends the waits after endWaitsTime, unless the
+// caller reports the end of that work first.
+func (w *programWaits) endIfStuck() (onWorkEnded func()) {
+	ended, isStuck := make(chan struct{}), make(chan bool, 1)
+	go func() {
+		if !w.outlasts(ended, endWaitsTime) {
+			isStuck <- false
+			return
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.stuck++
+		w.cancel()
+		isStuck <- true
+	}()
+	return func() {
+		if close(ended); !<-isStuck {
+			return
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.stuck--; w.stuck == 0 { // the work that Close interrupts next may need locks to clean up
+			w.ctx, w.cancel = context.WithCancel(context.Background())
+		}
+	}
 }

@@ -1,44 +1,53 @@
 package hedgerow
 
 import (
-	"reflect"
+	"bytes"
 	"runtime"
+	"runtime/debug"
+	"sync"
 	"sync/atomic"
 )
 
-// Maximum calls between a job, task or handler and its call of Close.
-const maxWorkFrames = 256
-
-// programWork counts the running jobs, tasks and handlers of a client. Close waits for them, so one that calls Close
-// would wait for itself.
+// programWork knows the goroutines that run the jobs, tasks and handlers of a client. Close waits for them, so one that
+// calls Close would wait for itself. Close has no context, so only its goroutine tells who has called it.
 type programWork struct {
-	running atomic.Int32
-	// Whether this work has closed its own client.
-	hasClosedClient atomic.Bool
+	// A *workCall for each goroutine's id.
+	calls sync.Map
 }
 
-// run calls work. Its frame marks the goroutine for isCaller.
-//
-//go:noinline
-func (w *programWork) run(work func()) {
-	w.running.Add(1)
-	defer w.running.Add(-1)
+// workCall is one call of a job, task or handler.
+type workCall struct{ hasClosedClient atomic.Bool }
+
+// run calls work, and marks the calling goroutine meanwhile.
+func (w *programWork) run(work func()) { w.runAs(&workCall{}, work) }
+
+func (w *programWork) runAs(call *workCall, work func()) {
+	id := goroutineID()
+	if _, isNested := w.calls.LoadOrStore(id, call); !isNested {
+		defer w.calls.Delete(id)
+	}
 	work()
 }
 
-// isCaller reports whether the calling goroutine runs a job, task or handler. The stack does not tell whose work it
-// shows. Without running work, it is that of another client.
-func (w *programWork) isCaller() bool {
-	if w.running.Load() == 0 {
-		return false
-	}
-	marker := runtime.FuncForPC(reflect.ValueOf((*programWork).run).Pointer()).Name()
-	callers := make([]uintptr, maxWorkFrames)
-	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
-	for {
-		frame, hasMore := frames.Next()
-		if frame.Function == marker || !hasMore {
-			return frame.Function == marker
-		}
-	}
+// on returns the work that the goroutine runs, or nil.
+func (w *programWork) on(goroutine string) *workCall {
+	found, _ := w.calls.Load(goroutine)
+	call, _ := found.(*workCall)
+	return call
+}
+
+// goroutineID returns the id of the calling goroutine. Its trace begins as "goroutine 7 [running]:".
+func goroutineID() string {
+	trace := make([]byte, 32)
+	id, _, _ := bytes.Cut(bytes.TrimPrefix(trace[:runtime.Stack(trace, false)], []byte("goroutine ")), []byte(" "))
+	return string(id)
+}
+
+// creatorID returns the id of the goroutine that has started the calling one, or "" if the trace does not name it. In a
+// function of context.AfterFunc, that is the goroutine that has canceled the context.
+func creatorID() string {
+	_, rest, _ := bytes.Cut(debug.Stack(), []byte("\ncreated by "))
+	line, _, _ := bytes.Cut(rest, []byte("\n"))
+	_, id, _ := bytes.Cut(line, []byte(" in goroutine "))
+	return string(id)
 }

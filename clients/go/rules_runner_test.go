@@ -116,6 +116,7 @@ type ruleSession struct {
 	mirror    atomic.Pointer[hedgerow.Mirror]
 	logLines  lineCounter
 	transfers transfers
+	program   *ruleProgram
 
 	mu        sync.Mutex
 	client    *hedgerow.Client
@@ -145,9 +146,14 @@ func beginRuleSession(ctx context.Context, begin ruleCommand) *ruleSession {
 		Addresses: begin.Addresses, Timeout: begin.TimeoutMs.duration(), DisableSharedRequests: !begin.ShareRequests,
 		Logger: slog.New(slog.NewTextHandler(&s.logLines, nil)),
 	}
-	s.client = must(hedgerow.Connect(s.config))
-	s.client.ReplaceTransport(s)
+	s.client, s.program = s.connect(), newRuleProgram(s.ctx, s.connect)
 	return s
+}
+
+func (s *ruleSession) connect() *hedgerow.Client {
+	client := must(hedgerow.Connect(s.config))
+	client.ReplaceTransport(s)
+	return client
 }
 
 func (s *ruleSession) run(command ruleCommand) {
@@ -327,12 +333,14 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		replies, err := client.Broadcast(ctx, []byte("hello"))
 		return len(replies), err
 	case "schedule":
-		ctx, end := context.WithCancel(s.ctx)
+		ctx, end := context.WithCancel(s.program.schedules)
 		job := func(ctx context.Context, _ hedgerow.Run) error {
-			return scriptedWork{client, end, s.notice}.run(ctx, c.Script)
+			return scriptedWork{client, end, s.notice, s.program}.run(ctx, c.Script)
 		}
-		go client.Schedule(ctx, c.Name, "@yearly", job,
-			hedgerow.TimeZone("UTC"), hedgerow.Grace(c.GraceMs.duration()), hedgerow.JobTimeout(c.JobTimeoutMs.duration()))
+		s.program.blocked.Go(func() {
+			client.Schedule(ctx, c.Name, "@yearly", job,
+				hedgerow.TimeZone("UTC"), hedgerow.Grace(c.GraceMs.duration()), hedgerow.JobTimeout(c.JobTimeoutMs.duration()))
+		})
 	case "runSchedule":
 		return nil, errOf(client.RunSchedule(ctx, c.Name))
 	case "pauseSchedule":
@@ -372,8 +380,12 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 	case "whileOwner":
 		go s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c, nil))
 	case "whileLocked":
-		ctx, end := context.WithCancel(s.ctx)
-		go client.WhileLocked(ctx, c.Name, s.task("holding", c, end))
+		ctx, end := context.WithCancel(s.program.tasks)
+		task := s.task("holding", c, end)
+		s.program.blocked.Go(func() { client.WhileLocked(ctx, c.Name, task) })
+	case "run":
+		return nil, scriptedWork{client: client, program: s.program}.run(ctx, c.Script)
+	case "closeOnSignal":
 	case "close":
 		return nil, client.Close()
 	default:
@@ -536,7 +548,7 @@ func (s *ruleSession) hold(name string, claim interface {
 }
 
 func (s *ruleSession) task(role string, c ruleCall, end func()) func(context.Context, hedgerow.Held) error {
-	work := scriptedWork{s.client, end, s.notice}
+	work := scriptedWork{s.client, end, s.notice, s.program}
 	return func(ctx context.Context, held hedgerow.Held) error {
 		if c.Script != "" {
 			return work.run(ctx, c.Script)

@@ -7,7 +7,6 @@ package hedgerow_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +21,8 @@ type scriptedWork struct {
 	end func()
 	// nil for a handler.
 	notice func(string)
+	// nil for a handler.
+	program *ruleProgram
 }
 
 func (w scriptedWork) run(ctx context.Context, script string) error {
@@ -86,5 +87,5 @@ func (w scriptedWork) runWord(ctx context.Context, word string) error {
 		w.end()
 		return nil
 	}
-	return fmt.Errorf("there is no word %s", word)
+	return w.program.runWord(verb, argument, w.client)
 }

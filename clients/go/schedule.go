@@ -67,6 +67,8 @@ type schedule struct {
 	attempts, retries    int
 	timeout, grace       time.Duration
 	catchUp              bool
+	// The context that the program has passed to Schedule.
+	caller context.Context
 	// Closed if the schedule has ended, and its job still runs jobStopTimeout after the end of the job's context.
 	outlasted chan struct{}
 
@@ -120,7 +122,7 @@ type grantedAttempt struct {
 // expression has @every or L and a node has a release before 0.6.0.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
 	s := &schedule{
-		client: c, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
+		client: c, caller: ctx, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
 		name: name, cron: cron, job: job, timeZone: localZone(), attempts: 3, catchUp: true,
 	}
 	for _, option := range options {
@@ -133,7 +135,7 @@ func (c *Client) Schedule(ctx context.Context, name, cron string, job func(conte
 		return nil
 	}
 	defer c.jobs.leave()
-	ctx, stop := untilStopped(ctx, c.closing)
+	ctx, stop := untilStopped(ctx, c.closeBegun)
 	defer stop()
 	err := s.check()
 	if err == nil {

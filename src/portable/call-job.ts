@@ -18,10 +18,7 @@ export interface DeclaredJob {
   /** Aborts when the process stops. */
   readonly closing: AbortSignal;
   readonly waits: ProgramWaits;
-  /**
-   * Tells whether the program's own work, such as a job, has closed the client or node. It is absent where no job can
-   * do that.
-   */
+  /** Tells whether the job itself has ended its schedule or stopped its process. It is absent where no job does that. */
   readonly work?: ProgramWork | undefined;
 }
 
@@ -34,9 +31,9 @@ interface HeldAttempt {
 
 /**
  * Calls the job, and resolves to its result. After a timeout, a lost lock or a stop of the process, it aborts the
- * job's signal and waits at most `LINGER_MS` more. If only the schedule has ended, it waits without that limit, since
- * the process can still renew the lock. Resolves to null if the lock was lost first: the next holder then records the
- * attempt as crashed.
+ * job's signal and waits at most `LINGER_MS` more. In a stop that time begins when the last job's grace is over. If only
+ * the schedule has ended, it waits without a limit, since the process can still renew the lock. Resolves to null if the
+ * lock was lost first: the next holder then records the attempt as crashed.
  */
 export async function callJob(
   clock: Clock,
@@ -61,20 +58,32 @@ export async function callJob(
     controller.abort(reason);
   };
   const giveUpSoon = (result: RunResult | null) => after(LINGER_MS, () => resolve(result));
-  let hasInterrupted = false;
   const interrupt = () => {
-    if (hasInterrupted) return;
-    hasInterrupted = true;
     const result = interruptedResult(stopping.reason);
     abort(stopping.reason, result);
     once(closing, () => {
-      giveUpSoon({ ...result, isJobRunning: true });
+      cleanUps.push(waits.afterGraces(LINGER_MS, () => resolve({ ...result, isJobRunning: true })));
       cleanUps.push(waits.endIfStuck());
     });
   };
-  once(stopping, () => after(Math.max(MIN_GRACE_MS, graceMs), interrupt));
-  const isClosedFromOutside = () => closing.aborted && work?.hasStoppedItself !== true;
-  once(closing, () => after(graceMs, () => isClosedFromOutside() && interrupt()));
+  const scheduled: ScheduledRun = {
+    time: new Date(run.time),
+    attempt: run.attempt,
+    name: held.name,
+    token: held.token,
+    signal: checkOnRead(signal, () => held.signal.aborted),
+  };
+  let hasEndedSchedule = false;
+  const hasEndedItself = () => hasEndedSchedule || work?.wasStoppedBy(scheduled) === true;
+  waits.spareJob(signal);
+  once(stopping, () => {
+    // This runs within the call that ends the schedule.
+    hasEndedSchedule = !closing.aborted && work?.isCalledBy(scheduled) === true;
+    after(graceMs, () => {
+      if (graceMs < MIN_GRACE_MS && hasEndedItself()) after(MIN_GRACE_MS - graceMs, interrupt);
+      else interrupt();
+    });
+  });
   once(held.signal, () => {
     abort(held.signal.reason, null);
     giveUpSoon(null);
@@ -87,13 +96,6 @@ export async function callJob(
     });
   }
   const settle = (end: RunResult) => resolve(signal.aborted ? abortResult : end);
-  const scheduled: ScheduledRun = {
-    time: new Date(run.time),
-    attempt: run.attempt,
-    name: held.name,
-    token: held.token,
-    signal: checkOnRead(signal, () => held.signal.aborted),
-  };
   // A job that throws during a stop counts as interrupted, even if `MIN_GRACE_MS` still delays its signal. The
   // stopping program may have closed the job's database, for example, and that is no failure of the job.
   const isStopping = () => stopping.aborted && graceMs < MIN_GRACE_MS;
@@ -101,13 +103,10 @@ export async function callJob(
   call().then(
     () => {
       // The job may have returned early for the program's shutdown, before the timer of its grace could run.
-      const isInterrupted = graceMs === 0 && isClosedFromOutside();
+      const isInterrupted = stopping.aborted && graceMs === 0 && !hasEndedItself();
       settle(isInterrupted ? interruptedResult(stopping.reason) : { outcome: "ok" });
     },
-    (error: unknown) => {
-      const isInterrupted = isStopping() || waits.hasCaused(error);
-      settle(isInterrupted ? interruptedResult(error) : failedResult(error));
-    },
+    (error: unknown) => settle(isStopping() ? interruptedResult(error) : failedResult(error)),
   );
   const end = await ended;
   for (const cleanUp of cleanUps) cleanUp();
@@ -120,10 +119,9 @@ export async function callJob(
 export const LINGER_MS = 5_000;
 
 /**
- * Minimum milliseconds between the end of a schedule and the abort of its job's signal. A job that ends its own
- * schedule or closes its client as its last step would otherwise count as interrupted, and run again. If other code
- * closes the client, this minimum does not apply: a job that returned early for the program's shutdown would count as
- * `ok`.
+ * Minimum grace of a job that ends its own schedule or closes its client. If that is its last step, it would otherwise
+ * count as interrupted, and run again. No other job gets this time: one that returned early for the program's shutdown
+ * would count as `ok`.
  */
 export const MIN_GRACE_MS = 250;
 

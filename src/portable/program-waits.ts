@@ -1,11 +1,11 @@
 import { HedgerowError } from "../errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { joinSignals } from "../runtime/iteration.ts";
-import type { CallOptions, Clock } from "../runtime/runtime.ts";
+import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
 
 /**
- * Milliseconds after its signal from which work counts as stuck in a wait. The work then has 2 s left to return. An
- * earlier end would fail the program's other waits whenever some work takes a moment to clean up.
+ * Milliseconds after its signal, and after the last grace, from which work counts as stuck in a wait. It then has 2 s left
+ * to return. An earlier end would fail the program's other waits whenever some work takes a moment to clean up.
  */
 const END_WAITS_MS = 3_000;
 
@@ -13,13 +13,17 @@ const END_WAITS_MS = 3_000;
  * The program's waits that have no end of their own: those for locks, permits, watches, subscriptions and streams.
  *
  * A job that waits without passing its signal cannot return when its process stops, and would count as crashed. A wait
- * does not tell which work it belongs to, so the stop ends all waits while any work is stuck.
+ * does not tell which work it belongs to, so the stop ends all waits while any work is stuck. A job within its grace
+ * may need its waits, so no work counts as stuck before the last grace is over.
  */
 export class ProgramWaits {
   #controller = new AbortController();
   /** Number of jobs, tasks and handlers that are stuck. */
   #stuck = 0;
-  #hasEndedWaits = false;
+  /** Number of running jobs that are not signaled. */
+  #jobsInGrace = 0;
+  /** Each starts a timer of `afterGraces`. */
+  readonly #deferred = new Set<() => void>();
 
   /** `shutdown` ends all waits for good. `stopping` is the message of their errors, such as "the client is closed". */
   constructor(
@@ -35,26 +39,44 @@ export class ProgramWaits {
     return this.#controller.signal;
   }
 
-  /** Call it when a stop has signaled work. Ends the waits after END_WAITS_MS, unless the work calls the result first. */
-  endIfStuck(): () => void {
-    let isStuck = false;
-    const timer = this.clock.schedule(END_WAITS_MS, () => {
-      isStuck = true;
-      this.#stuck++;
-      this.#hasEndedWaits = true;
-      this.#controller.abort(new HedgerowError("stopped", this.stopping));
+  /** Call it when a job begins. No wait ends before `signal`, the job's, has aborted. */
+  spareJob(signal: AbortSignal): void {
+    this.#jobsInGrace++;
+    onAbort(signal, () => {
+      if (--this.#jobsInGrace > 0) return;
+      for (const start of this.#deferred) start();
+      this.#deferred.clear();
     });
+  }
+
+  /** Calls `run` when `ms` have passed since no job is within its grace, unless the caller calls the result first. */
+  afterGraces(ms: number, run: () => void): () => void {
+    let timer: Timer | undefined;
+    const start = () => {
+      timer = this.clock.schedule(ms, run);
+    };
+    if (this.#jobsInGrace === 0) start();
+    else this.#deferred.add(start);
     return () => {
-      timer.cancel();
-      // A job within its grace may need further locks.
-      if (isStuck && --this.#stuck === 0 && !this.shutdown.aborted)
-        this.#controller = new AbortController();
+      this.#deferred.delete(start);
+      timer?.cancel();
     };
   }
 
-  /** Whether the error may be that of a wait which was ended because of stuck work. */
-  hasCaused(error: unknown): boolean {
-    return this.#hasEndedWaits && HedgerowError.is(error, "stopped");
+  /** Call it when a stop has signaled work. Ends the waits after END_WAITS_MS, unless the work calls the result first. */
+  endIfStuck(): () => void {
+    let isStuck = false;
+    const cancel = this.afterGraces(END_WAITS_MS, () => {
+      isStuck = true;
+      this.#stuck++;
+      this.#controller.abort(new HedgerowError("stopped", this.stopping));
+    });
+    return () => {
+      cancel();
+      // The work that the stop signals next may need locks to clean up.
+      if (isStuck && --this.#stuck === 0 && !this.shutdown.aborted)
+        this.#controller = new AbortController();
+    };
   }
 
   /** Calls `acquire` with a signal that also aborts when the waits end. With a timeout of 0 it does not wait, and is left alone. */

@@ -1,45 +1,52 @@
-import { isAwaitedBy } from "../runtime/async-context.ts";
-
-// `awaitStop` looks for this function in a stack trace. It takes its name from a property, which minifiers keep.
-const { awaitProgramWork } = {
-  async awaitProgramWork<T>(work: Promise<T>, keep: (result: T) => T, onEnd: () => void) {
-    try {
-      return keep(await work);
-    } finally {
-      onEnd();
-    }
-  },
-};
+import type { ScheduledJob, ScheduledRun } from "../api/schedules.ts";
+import { awaitingTags, StackTag } from "./stack-tag.ts";
 
 /**
  * The running jobs, tasks and handlers of a client or node. A stop waits for them, so one that awaits the stop would wait
  * for itself.
  */
 export class ProgramWork {
-  /** Whether this work has stopped its own client or node. It is set before the first timer of that stop can fire. */
-  hasStoppedItself = false;
-  #running = 0;
+  readonly #tag = new StackTag();
+  /** The tag of each attempt's job. */
+  readonly #jobTags = new WeakMap<ScheduledRun, StackTag>();
+  /** The digits of the tags whose work has awaited the stop. */
+  readonly #stoppers = new Set<string>();
 
   /** Calls `work`. `keep` gets the result of async work before any other code runs, for example to copy a buffer. */
-  run<T>(work: () => T, keep = (result: Awaited<T>) => result): T {
-    const result = work();
-    if (!(result instanceof Promise)) return result;
-    this.#running++;
-    return awaitProgramWork(result, keep, this.#onEnd) as T;
+  run<T>(work: () => T, keep?: (result: Awaited<T>) => Awaited<T>): T {
+    return this.#tag.run(work, keep);
   }
 
-  /** Returns a job or task that calls `work` by `run`. */
+  /** Returns a task that calls `work` by `run`. */
   wrap<Argument, T>(work: (argument: Argument) => T): (argument: Argument) => T {
     return (argument) => this.run(() => work(argument));
   }
 
-  /** Resolves with `stopped`, or at once if the work itself awaits the caller. */
-  async awaitStop(stopped: Promise<void>): Promise<void> {
-    const isInWork = await isAwaitedBy(awaitProgramWork.name);
-    // The trace does not tell whose work it shows. Without running work, it is that of another client.
-    if (isInWork && this.#running > 0) this.hasStoppedItself = true;
-    else await stopped;
+  /** The same for a job, which `isCalledBy` and `wasStoppedBy` can then tell from other work. */
+  wrapJob(job: ScheduledJob): ScheduledJob {
+    const tag = new StackTag();
+    return (run) => {
+      this.#jobTags.set(run, tag);
+      return tag.run(() => this.run(() => job(run)));
+    };
   }
 
-  readonly #onEnd = (): void => void this.#running--;
+  /** Whether the running code belongs to the job of this attempt. */
+  isCalledBy(run: ScheduledRun): boolean {
+    return this.#jobTags.get(run)?.isCaller === true;
+  }
+
+  /** Whether the job of this attempt has awaited the stop. That is known before the first timer of the stop can fire. */
+  wasStoppedBy(run: ScheduledRun): boolean {
+    const tag = this.#jobTags.get(run);
+    return tag !== undefined && this.#stoppers.has(tag.digits);
+  }
+
+  /** Resolves with `stopped`, or at once if this work awaits the caller. */
+  async awaitStop(stopped: Promise<void>): Promise<void> {
+    await null; // the callers reach their awaits
+    const callers = awaitingTags();
+    if (!callers.includes(this.#tag.digits)) return await stopped;
+    for (const caller of callers) this.#stoppers.add(caller);
+  }
 }

@@ -74,6 +74,8 @@ export class Schedules {
   readonly #declared = new Map<string, readonly LocalSchedule[]>();
   readonly #abandoned: AbandonedHandlers;
   readonly #stopping = new AbortController();
+  /** Aborts when the program's own schedules end for a stop. Clients may still be served for a while. */
+  readonly #closing = new AbortController();
 
   constructor(private readonly options: SchedulesOptions) {
     const { runtime, logger, locks, log, lockRows } = options;
@@ -140,7 +142,7 @@ export class Schedules {
       definition,
       job: (run) => runTask(this.#abandoned, `schedule ${name}`, run.signal, () => job(run)),
       stopping: end.signal,
-      closing: this.#stopping.signal,
+      closing: this.#closing.signal,
       waits: this.options.waits,
       work,
       shutdown: this.options.shutdown,
@@ -152,22 +154,28 @@ export class Schedules {
     if (name === "") this.monitor.log(name, ["warn", EMPTY_NAME, {}]);
     if (earlier.length > 0) this.monitor.log(name, ["warn", DECLARED_TWICE, { waiting: cron }]);
     else this.#startWorker(schedule);
-    const { signal: stopping } = this.#stopping;
-    const unfollow = onAbort(stopping, () => end.abort(stopping.reason));
+    const { closing } = schedule;
+    const unfollow = onAbort(closing, () => end.abort(closing.reason));
     onAbort(end.signal, () => {
       unfollow();
       this.#remove(schedule);
     });
+    if (closing.aborted) end.abort(closing.reason);
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
+  /** Begins no further attempt of the program's own schedules, and signals their running jobs after their `graceMs`. */
+  endOwn(): void {
+    this.#closing.abort(new HedgerowError("stopped", "the node is stopping"));
+  }
+
   /**
-   * Begins no further attempt, and aborts the signals of running jobs after their `graceMs`. Resolves when their
-   * outcomes are written, and the polls in progress for clients have ended. Returns null if there is nothing to wait
-   * for.
+   * Calls `endOwn`, and serves no more clients. Resolves when the jobs' outcomes are written, and the polls in progress
+   * for clients have ended. Returns null if there is nothing to wait for.
    */
   stop(): Promise<void> | null {
-    this.#stopping.abort(new HedgerowError("stopped", "the node is stopping"));
+    this.endOwn();
+    this.#stopping.abort(this.#closing.signal.reason);
     const limitMs = Math.max(MIN_GRACE_MS, this.graceMs) + LINGER_MS + RECORD_MS;
     const work = [...this.#workers.values(), ...this.clients.polls];
     return untilEnded(this.options.runtime.clock, work, limitMs);
@@ -189,7 +197,7 @@ export class Schedules {
     const [next, ...later] = all.filter((each) => each !== schedule);
     if (next === undefined) return void this.#declared.delete(name);
     this.#declared.set(name, [next, ...later]);
-    if (next !== all[0] && !this.#stopping.signal.aborted) this.#startWorker(next);
+    if (next !== all[0] && !this.#closing.signal.aborted) this.#startWorker(next);
   }
 
   #startWorker(schedule: LocalSchedule): void {

@@ -301,6 +301,10 @@ export type Call = { readonly timeoutMs?: number } &
     /** The same for keys. Each call of the observer takes `lingerMs`, then notices "gained KEY" or "lost KEY". */
     | { readonly call: "observeOwned"; readonly key: string; readonly lingerMs?: number }
     | { readonly call: "isLeader" | "close" }
+    /** Runs a script of work in the main program. */
+    | { readonly call: "run"; readonly script: string }
+    /** Later calls go to a client with that option. Go has none. */
+    | { readonly call: "closeOnSignal" }
     /** Returns the token, or null. */
     | { readonly call: "owned"; readonly key: string }
     | (TaskOptions & { readonly call: "whileLeader" })

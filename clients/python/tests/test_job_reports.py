@@ -1,9 +1,11 @@
 """What the log and the history say of a job that does not succeed."""
 
+import asyncio
+import signal
 import threading
 
 import pytest
-from nodes import Node, connect, until
+from nodes import Node, connect, connect_async, until
 
 import hedgerow
 
@@ -37,3 +39,25 @@ def test_the_history_names_what_interrupted_a_job(node: Node, other: hedgerow.Cl
             cluster.close()
         until(lambda: other.runs(name)[0].outcome == "interrupted")
     assert other.runs(name)[0].error == cause
+
+
+def test_a_signal_handler_that_interrupts_a_job_and_ends_its_schedule_is_not_that_job(
+    node: Node, other: hedgerow.Cluster
+) -> None:
+    name = "interrupted-by-handler"
+
+    async def job(_: hedgerow.Run[asyncio.Event]) -> None:
+        signal.raise_signal(signal.SIGUSR1)
+
+    async def main() -> None:
+        async with connect_async(node.url) as cluster:
+            schedule = await cluster.schedule(name, "@yearly", job)
+            previous = signal.signal(signal.SIGUSR1, lambda *_: schedule.stop())
+            try:
+                await cluster.run_schedule(name)
+                await asyncio.to_thread(until, lambda: other.runs(name)[0].outcome)
+            finally:
+                signal.signal(signal.SIGUSR1, previous)
+
+    asyncio.run(main())
+    assert other.runs(name)[0].outcome == "interrupted"

@@ -239,7 +239,7 @@ export class RemoteCluster implements ConnectedClient, ActorEraser {
   readonly schedule: Cluster["schedule"] = (name, cron, job, options) => {
     this.checkOpen();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
-    return this.parts.schedules.add(name, cron, this.parts.work.wrap(job), options);
+    return this.parts.schedules.add(name, cron, this.parts.work.wrapJob(job), options);
   };
 
   readonly schedules: Cluster["schedules"] = (options) =>
@@ -291,9 +291,11 @@ export class RemoteCluster implements ConnectedClient, ActorEraser {
     const { runtime, tasks, schedules, claims, streams, spillWriters, http, waits } = this.parts;
     const reason = closedError();
     this.#state = "closing";
+    // First, or a job that returns early for the program's shutdown would count as `ok`.
+    const jobsEnded = schedules.stop(reason);
     if (this.attached !== null) await this.attached.close(waits);
     void tasks.stop(); // `endWork` waits for the tasks
-    await schedules.stop(reason); // a job may use locks until its grace is over
+    await jobsEnded; // a job may use locks until its grace is over
     await claims.endWork(reason);
     this.#state = "closed";
     streams.cancelAll(reason);

@@ -19,7 +19,7 @@ function about(ms: number): Range {
 }
 
 /** A node at which every wait lasts. The cancellation of a wait for a lock or permit has no effect. */
-const WAITING_NODE: Step[] = [
+export const WAITING_NODE: Step[] = [
   { whenever: "AcquireLock", respond: "nothing" },
   { whenever: "AcquireSemaphore", respond: "nothing" },
   { whenever: "CancelWait", respond: DONE },
@@ -35,10 +35,10 @@ const WAITING_NODE: Step[] = [
 ];
 
 /** Declares a schedule, and starts its job. */
-function running(name: string, options: JobOptions): Step[] {
-  const granted = { declared: true, run: RUN, lock: `schedule/${name}`, token: "7", lease: "8s" };
+export function running(name: string, options: JobOptions, lease = "8s"): Step[] {
+  const granted = { declared: true, run: RUN, lock: `schedule/${name}`, token: "7", lease };
   return [
-    { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
+    { whenever: "RenewRun", respond: { message: { lease } } },
     { call: "schedule", name, ...options },
     { request: "AcquireRun", with: { name }, respond: { message: { declared: true } } },
     { returns: null, of: name },
@@ -126,28 +126,30 @@ export const STUCK_WORK: readonly Case[] = [
     ],
   },
   {
-    name: "once a stuck job has returned, a job within its grace can wait for a lock again",
+    name: "a stuck job does not end the wait of a job within its grace, and its own wait ends 3 s after that job",
+    client: { shareRequests: false },
     steps: [
       WAITING_NODE,
       running("stuck", { script: "permit" }),
-      running("graceful", { script: "sleep:6000 lock", graceMs: 30_000 }),
+      running("graceful", { script: "lock", graceMs: 30_000 }),
+      { request: "AcquireLock", as: "wait", respond: "nothing" },
       CLOSE,
-      reported("stuck", "interrupted", about(STUCK_MS)),
-      [{ request: "AcquireLock", respond: LOCKED }, PUT],
+      [{ passMs: 6_000 }, { respondTo: "wait", respond: LOCKED }, PUT],
       { request: "ReleaseLock", respond: DONE },
       reported("graceful", "ok", about(0)),
+      reported("stuck", "interrupted", about(STUCK_MS)),
       CLOSED,
     ],
   },
   {
-    name: "if a stuck job ends the wait of a job within its grace, that job is interrupted, and has not failed",
+    name: "if two jobs are stuck, the waits end 3 s after the longer grace",
     steps: [
       WAITING_NODE,
-      running("stuck", { script: "sleep:4500" }),
-      running("graceful", { script: "lock", graceMs: 30_000 }),
+      running("short", { script: "sleep:1000 permit", graceMs: 1_000 }),
+      running("long", { script: "sleep:10000 permit", graceMs: 6_000 }),
       CLOSE,
-      reported("graceful", "interrupted", about(STUCK_MS)),
-      reported("stuck", "interrupted", { min: 850, max: 1_100 }),
+      reported("short", "interrupted", about(6_000 + STUCK_MS)),
+      reported("long", "interrupted", { min: 400, max: 600 }),
       CLOSED,
     ],
   },
@@ -169,6 +171,16 @@ export const STUCK_WORK: readonly Case[] = [
       CLOSED,
     ],
   },
+  ...["endAll flag", "signal"].map((script): Case => ({
+    name: `a job that returns in the moment of the program's "${script}" is interrupted`,
+    steps: [
+      [{ call: "closeOnSignal", returns: null }, ...running("report", { script: "awaitFlag" })],
+      [{ passMs: 500 }, { call: "run", script }],
+      reported("report", "interrupted", about(0)),
+      { returns: null },
+      script === "signal" ? [] : [{ call: "close" }, CLOSED],
+    ],
+  })),
   {
     name: "a job with a grace that fails just after close has begun has failed",
     steps: [
@@ -208,6 +220,20 @@ export const WORK_THAT_ENDS_ITSELF: readonly Case[] = [
       running("report", { script: `${word} sleep:50` }),
       reported("report", "ok", about(50)),
       { passMs: 30_000 },
+    ],
+  })),
+  ...["end", "close"].map((word): Case => ({
+    name: `a job that returns right after its "${word}" is ok`,
+    steps: [
+      running("report", { script: `sleep:100 ${word}` }),
+      reported("report", "ok", about(100)),
+    ],
+  })),
+  ...["end", "close"].map((word): Case => ({
+    name: `a job with "${word}" and a grace below 0.25 s still gets that time`,
+    steps: [
+      running("report", { script: `sleep:100 ${word} sleep:200`, graceMs: 100 }),
+      reported("report", "ok", about(300)),
     ],
   })),
   {

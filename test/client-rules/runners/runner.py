@@ -22,6 +22,7 @@ import scripts
 import simulation
 import transfers
 from modes import USES_THREADS, each_of, enter, notice, result_of, run_blocking, sleep
+from program import Program, simulate_signals
 from simulation import Json, events
 from work import Work, run_work
 
@@ -84,8 +85,9 @@ class Session:
         self.began = simulation.now
         self._address = addresses[0]
         self._settings: Json = {"timeout": timeout_ms and timeout_ms / 1000, "share_requests": share_requests}
-        connect = hedgerow.connect if USES_THREADS else hedgerow.connect_async
-        self._cluster: Any = connect(addresses, **self._settings)
+        self._connect = partial(hedgerow.connect if USES_THREADS else hedgerow.connect_async, addresses)
+        self._cluster: Any = self._connect(**self._settings)
+        self._program = Program(self._open_second)
         self._cancels: dict[int, Callable[[], object]] = {}
         self._blocks: dict[str, AsyncExitStack] = {}
         self._mirror: Any = None
@@ -215,11 +217,12 @@ class Session:
                     "grace": call.grace_ms / 1000,
                     "timeout": call.job_timeout_ms and call.job_timeout_ms / 1000,
                 }
-                await start_work(cluster, call, partial(cluster.schedule, name, "@yearly", time_zone="UTC", **times))
+                start = partial(cluster.schedule, name, "@yearly", time_zone="UTC", **times)
+                self._program.schedules.append(await self._start_work(cluster, call.script, start))
             case "whileLeader" if call.script:
-                await start_work(cluster, call, cluster.while_leader)
+                await self._start_work(cluster, call.script, cluster.while_leader)
             case "whileLocked" if call.script:
-                await start_work(cluster, call, partial(cluster.while_locked, name))
+                await self._start_work(cluster, call.script, partial(cluster.while_locked, name))
             case "runSchedule":
                 await result_of(cluster.run_schedule(name, timeout=timeout))
             case "eraseActor":
@@ -245,11 +248,30 @@ class Session:
                 await result_of(cluster.while_owner(key, task_of("owning", call)))
             case "whileLocked":
                 await result_of(cluster.while_locked(name, task_of("holding", call)))
+            case "run":
+                await run_work(call.script, Work(cluster, None, program=self._program))
+            case "closeOnSignal":
+                self._settings["close_on_signal"] = True
+                self._cluster = self._connect(**self._settings)
             case "close":
                 await result_of(cluster.close())
             case _:
                 return await self._transfers.call(cluster, call, timeout, partial(report_element, number))
         return None
+
+    async def _start_work(self, cluster: Any, script: str, start: Callable[[Callable[..., object]], Any]) -> Any:
+        """Starts a job or task that follows the script."""
+
+        async def work(claim: Any) -> None:
+            await run_work(script, Work(cluster, claim.lost, lambda: background.stop(), self._program))
+
+        background = await result_of(start(callback_of(work)))
+        return background
+
+    async def _open_second(self, script: str) -> Any:
+        second = self._connect(**self._settings | {"close_on_signal": False})
+        await self._start_work(second, script, partial(second.while_locked, "second"))
+        return second
 
     async def _consume(self, number: int, call: Call, manager: Any, text_of: Callable[[Any], str]) -> None:
         async def take(text: str) -> None:
@@ -287,15 +309,6 @@ def report_element(number: int, text: str) -> None:
 
 def text_of_message(message: Any) -> str:
     return ("gap" if message.gap else "") + str(message.data, "utf-8").rstrip()
-
-
-async def start_work(cluster: Any, call: Call, start: Callable[[Callable[..., object]], Any]) -> None:
-    """Starts a job or task that follows the call's script."""
-
-    async def work(claim: Any) -> None:
-        await run_work(call.script, Work(cluster, claim.lost, lambda: background.stop()))
-
-    background = await result_of(start(callback_of(work)))
 
 
 def task_of(role: str, call: Call) -> Callable[[Any], object]:
@@ -406,6 +419,7 @@ def snake_case(fields: Json) -> Json:
 
 
 simulation.install()
+simulate_signals()
 logging.getLogger("hedgerow").setLevel(logging.INFO)
 if not USES_THREADS:
     loop = asyncio.new_event_loop()

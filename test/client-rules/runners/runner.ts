@@ -18,6 +18,7 @@ import { realTime } from "../../../src/runtime/real-time.ts";
 import { random, restartRandom } from "../../kit/seeds.ts";
 import type { Call, ScriptOptions } from "../case.ts";
 import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
+import { Program, sleep } from "./program.ts";
 import { scriptHandlers } from "./scripts.ts";
 import { type TransferFields, Transfers } from "./transfers.ts";
 import { runWork } from "./work.ts";
@@ -70,10 +71,19 @@ class Session {
     onError: ({ code }) => this.#notice(`mirror failed: ${code}`),
   };
   readonly #transfers = new Transfers({ notice: (text) => this.#notice(text), sleep });
+  readonly #program = new Program(() => this.#connect());
   #cluster: ClusterClient;
+  #closeOnSignal = false;
 
   constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
-    this.#cluster = new RemoteCluster({ ...settings, logger: this.#logger }, this.#platform);
+    this.#cluster = this.#connect();
+  }
+
+  #connect(closeOnSignal = false): ClusterClient {
+    return new RemoteCluster(
+      { ...this.settings, closeOnSignal, logger: this.#logger },
+      this.#platform,
+    );
   }
 
   start(number: number, call: Call): void {
@@ -107,6 +117,7 @@ class Session {
         cluster,
         signal,
         end: () => end(),
+        program: this.#program,
         notice: (text) => this.#notice(text),
       });
     const task = (role: string) => (script ? work : this.#taskOf(role, lingerMs, failures));
@@ -191,6 +202,7 @@ class Session {
           graceMs,
           timeoutMs: jobTimeoutMs,
         });
+        this.#program.scheduleEnds.push(end);
         return null;
       case "runSchedule":
       case "pauseSchedule":
@@ -227,6 +239,7 @@ class Session {
           ...scriptHandlers(ofScripts),
           ...(streamHandlers && this.#transfers.handlers()),
           background,
+          closeOnSignal: this.#closeOnSignal,
           logger: this.#logger,
         };
         this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
@@ -255,6 +268,12 @@ class Session {
         return void cluster.whileOwner(key, task("owning"));
       case "whileLocked":
         end = cluster.whileLocked(name, task("holding"));
+        return null;
+      case "run":
+        return work({ signal });
+      case "closeOnSignal":
+        this.#closeOnSignal = true;
+        this.#cluster = this.#connect(true);
         return null;
       case "close":
         return cluster.close();
@@ -377,10 +396,6 @@ async function* subscribedTexts(messages: Subscription): AsyncGenerator<string> 
   yield "subscribed";
   for await (const { gap, data } of messages)
     yield `${gap ? "gap" : ""}${Buffer.from(data).toString().trimEnd()}`;
-}
-
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => realTime.after(ms, resolve));
 }
 
 function connectionError({ next }: ResponsePart): Error {

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from modes import USES_THREADS, each_of, enter, notice, result_of, sleep
+from program import WORDS, Program
 
 
 @dataclass
@@ -15,6 +16,8 @@ class Work:
     lost: Any
     end: Callable[[], object] | None = None
     """Ends the schedule or task. A handler has none."""
+    program: Program | None = None
+    """A handler has none."""
 
 
 async def run_work(script: str, work: Work) -> None:
@@ -26,8 +29,11 @@ async def run_work_word(word: str, work: Work) -> None:
     """With asyncio a word ignores its cancellation, as a thread does."""
     if word == "fail":
         raise OSError("failing on purpose")
+    verb, _, argument = word.partition(":")
     if word == "close":
         await result_of(work.cluster.close())
+    elif verb in ("flag", "endAll", "closeSecond") and work.program is not None:  # in the work's own task
+        await work.program.run_word(verb, argument, work.cluster)
     elif word == "end" and work.end is not None:
         work.end()
     elif word == "hold":
@@ -60,7 +66,9 @@ async def _call_client(word: str, work: Work) -> None:
         "stream": lambda: cluster.stream_to_leader([], **until),
     }
     async with AsyncExitStack() as block:
-        if verb == "sleep":
+        if verb in WORDS and work.program is not None:
+            await work.program.run_word(verb, argument, cluster)
+        elif verb == "sleep":
             await sleep(float(argument) / 1000)
         elif verb in iterators:
             async for _ in each_of(await enter(block, iterators[verb]())):

@@ -2,6 +2,7 @@
 import type { AttachedClient } from "../../../src/api/attached-node.ts";
 import { onAbort } from "../../../src/runtime/abort.ts";
 import { realTime } from "../../../src/runtime/real-time.ts";
+import type { Program } from "./program.ts";
 
 export interface Work {
   readonly cluster: AttachedClient;
@@ -10,14 +11,17 @@ export interface Work {
   readonly end?: () => void;
   /** A handler has none. */
   readonly notice?: (text: string) => void;
+  /** A handler has none. */
+  readonly program?: Program;
 }
 
 export async function runWork(script: string, work: Work): Promise<void> {
   for (const word of script.split(" ")) if (word !== "") await runWorkWord(word.split(":"), work);
 }
 
-export async function runWorkWord([verb, argument]: string[], work: Work): Promise<void> {
-  const { cluster, end, notice } = work;
+export async function runWorkWord(word: string[], work: Work): Promise<void> {
+  const [verb, argument] = word;
+  const { cluster, end, notice, program } = work;
   const signal = argument === "signal" ? work.signal : undefined;
   const put = () => cluster.put("k", "v");
   const read = async (elements: AsyncIterable<unknown>) => void (await Array.fromAsync(elements));
@@ -38,5 +42,6 @@ export async function runWorkWord([verb, argument]: string[], work: Work): Promi
     notice("working");
     await new Promise<void>((resolve) => onAbort(work.signal, resolve));
     notice("signaled");
-  } else throw new Error(`no word ${verb}`);
+  } else if (program !== undefined) await program.runWord(word);
+  else throw new Error(`no word ${verb}`);
 }

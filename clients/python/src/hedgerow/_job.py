@@ -14,7 +14,7 @@ from ._errors import HedgerowError, message_of
 from ._log import logger
 from ._runtime.callbacks import Callback, is_interruption, log_failure
 from ._runtime.program_waits import ProgramWaits
-from ._runtime.program_work import ProgramWork
+from ._runtime.program_work import ProgramWork, running_job
 from ._runtime.signal import Signal
 from ._runtime.timers import Timer
 from ._types import Run
@@ -22,11 +22,10 @@ from ._types import Run
 _JOB_STOP_TIMEOUT = 5
 """Seconds that a job gets to return once `run.lost` is set. A closing client gives its tasks and handlers as long."""
 _MIN_GRACE = 0.25
-"""Minimum seconds between the end of a schedule and the setting of its job's `run.lost`.
+"""Minimum grace in seconds of a job that ends its own schedule or closes its client.
 
-A job that ends its own schedule or closes its client as its last action would otherwise count as interrupted, and run
-again. If other code closes the client, this minimum does not apply. A job may see the program's shutdown and return
-with its work half done, and would count as `ok` if `run.lost` were not set yet.
+If that is its last action, it would otherwise count as interrupted, and run again. No other job gets this time: one
+that sees the program's shutdown and returns with its work half done would count as `ok`.
 """
 
 
@@ -53,15 +52,21 @@ class Job:
             return "interrupted", "the schedule ended before the job began"
         what = f"the job of schedule {self.name!r} (due {run.time:%Y-%m-%dT%H:%M:%SZ}, attempt {run.attempt})"
         given_up = Signal()
-        job = Callback(partial(self.function, run), stop)
+
+        def call_job() -> object:
+            running_job.set(run)
+            return self.function(run)
+
+        job = Callback(call_job, stop)
         with ExitStack() as timers:
-            self._start_timers(timers, stop, lost, stopping, given_up)
+            timers.enter_context(self.waits.sparing_job(stop))
+            self._start_timers(timers, run, stop, lost, stopping, given_up)
             error = await job.error(given_up)
         # A job that raises after its schedule has ended counts as interrupted, even if `_MIN_GRACE` still delays
         # `stop`. The stopping program may have closed the job's database, for example, and that is no failure of the
         # job.
         has_failed_at_stop = error is not None and stopping.is_set() and self.grace < _MIN_GRACE
-        if not stop.is_set() and (has_failed_at_stop or self.waits.has_caused(error)):
+        if has_failed_at_stop and not stop.is_set():
             stop.abort(HedgerowError("stopped", "its process stopped"))
         if error is not None and not (stop.is_set() and is_interruption(error)):
             log_failure(f"{what} failed", error)
@@ -77,11 +82,14 @@ class Job:
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
         return ("ok", "") if error is None else ("failed", message_of(error))
 
-    def _start_timers(self, timers: ExitStack, stop: Signal, lost: Signal, stopping: Signal, given_up: Signal) -> None:
+    def _start_timers(
+        self, timers: ExitStack, run: object, stop: Signal, lost: Signal, stopping: Signal, given_up: Signal
+    ) -> None:
         """Sets `stop` after the job's timeout, a loss of its lock, or its grace.
 
         After another `_JOB_STOP_TIMEOUT` it sets `given_up`, so the client stops waiting for a job that ignores `stop`.
-        But if only the schedule has ended, the job may take any time, since the open client goes on renewing its lock.
+        In a closing client that time begins when the last job's grace is over. If only the schedule has ended, the job
+        may take any time, since the open client goes on renewing its lock.
         """
 
         def after(seconds: float, callback: Callable[[], object]) -> None:
@@ -92,7 +100,7 @@ class Job:
             after(_JOB_STOP_TIMEOUT, partial(given_up.abort, reason))
 
         def on_close() -> None:
-            end_job(stopped)
+            timers.enter_context(self.waits.after_graces(_JOB_STOP_TIMEOUT, partial(given_up.abort, stopped)))
             timers.enter_context(self.waits.ending_if_stuck())
 
         def end_grace() -> None:
@@ -100,17 +108,16 @@ class Job:
             stop.abort(stopped if self.closing.is_set() else ended)
             timers.enter_context(self.closing.listening(on_close))
 
-        def end_grace_after(seconds: float) -> None:
-            after(seconds, lambda: interrupted.abort(stopped))
+        def begin_grace() -> None:
+            """Runs in the context of the code that has ended the schedule."""
+            is_own_end = running_job.get() is run and (self.work.has_closed_client or not self.closing.is_set())
+            if grace := max(self.grace, _MIN_GRACE if is_own_end else 0):
+                after(grace, end_grace)
+            else:
+                end_grace()
 
-        def on_closing() -> None:
-            if not self.work.has_closed_client:
-                end_grace_after(self.grace)
-
-        stopped, interrupted = HedgerowError("stopped", "its process stopped"), Signal()
-        timers.enter_context(interrupted.listening(end_grace))
-        timers.enter_context(stopping.listening(lambda: end_grace_after(max(_MIN_GRACE, self.grace))))
-        timers.enter_context(self.closing.listening(on_closing))
+        stopped = HedgerowError("stopped", "its process stopped")
+        timers.enter_context(stopping.listening(begin_grace))
         timers.enter_context(lost.listening(lambda: end_job(lost.reason or stopped)))
         if (seconds := self.timeout) is not None:
             after(seconds, lambda: end_job(HedgerowError("timeout", f"not done within {seconds} s")))

@@ -67,12 +67,17 @@ class Schedules:
         self._last = schedule
         return background
 
-    async def close(self) -> None:
-        """Ends all schedules, and waits for their running jobs.
-
-        It needs no timeout, since each `Job` stops waiting for its function a few seconds after its grace.
-        """
+    def stop(self) -> None:
+        """Ends all schedules, since the client closes."""
         self._closing.abort(closed_error())
+        self._group.stop()
+
+    async def close(self) -> None:
+        """Calls `stop`, and waits for the running jobs.
+
+        It needs no timeout, since each `Job` stops waiting for its function a few seconds after the last grace.
+        """
+        self.stop()
         await self._group.close(None)
 
     async def _run(self, name: str, schedule: Schedule, stopping: Signal) -> None:

@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._errors import HedgerowError, closed_error
+from ._runtime.program_work import callers_context
 from ._runtime.signal import Signal
 from ._runtime.timers import time_limit, wait_all
 
@@ -19,8 +20,9 @@ class Background:
 
     def stop(self) -> None:
         """Ends the work, without waiting for its end. Any thread may call it."""
+        reason = HedgerowError("stopped", "it was stopped")
         with suppress(RuntimeError):  # the loop has closed, and the work with it
-            self._task.get_loop().call_soon_threadsafe(self._stopping.abort, HedgerowError("stopped", "it was stopped"))
+            self._task.get_loop().call_soon_threadsafe(self._stopping.abort, reason, context=callers_context())
 
 
 class BackgroundGroup:

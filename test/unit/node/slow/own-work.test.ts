@@ -115,6 +115,75 @@ test("a job that ends its schedule as its last step is ok", async () => {
   expect(await outcomeOf(other, "once")).toBe("ok");
 });
 
+test("a job that ends its schedule after an await is ok", async () => {
+  const { own, other } = await startTwo();
+  await run(own, "once", (end) => async () => {
+    await Bun.sleep(1);
+    end();
+  });
+  expect(await outcomeOf(other, "once")).toBe("ok");
+});
+
+/** Each ends the job "report", and calls `setFlag`, at which that job returns. */
+const SHUTDOWNS: Record<string, (node: Hedgerow, end: () => void, setFlag: () => void) => unknown> =
+  {
+    "the program ends its schedule": (_, end, setFlag) => [setFlag(), end()],
+    "the program stops a node with http": (node, _, setFlag) => [setFlag(), node.stop()],
+    "another job stops the node": (node, _, setFlag) =>
+      run(node, "last", () => async () => {
+        setFlag();
+        await node.stop();
+      }),
+  };
+
+test.each(Object.entries(SHUTDOWNS))(
+  "if %s, a job that returns early for the program's flag is interrupted",
+  async (_, shutDown) => {
+    const { own, other } = await startTwo({ http: "127.0.0.1:0" });
+    const flag = Promise.withResolvers<void>();
+    let endReport = () => {};
+    await run(own, "report", (end) => {
+      endReport = end;
+      return () => flag.promise;
+    });
+    await shutDown(own, endReport, flag.resolve);
+    expect(await outcomeOf(other, "report")).toBe("interrupted");
+  },
+);
+
+test("a stuck job ends no wait of a job within its grace", async () => {
+  const { own, other } = await startTwo();
+  const held = await other.lock("orders", LONG).acquire();
+  await run(own, "stuck", () => () => Array.fromAsync(own.watch("k")));
+  await run(own, "graceful", () => () => own.withLock("orders", () => {}, LONG), {
+    graceMs: 60_000,
+  });
+  const stopped = own.stop();
+  await Bun.sleep(3_500);
+  await held.release();
+  await stopped;
+  const outcomes = [await outcomeOf(other, "graceful"), await outcomeOf(other, "stuck")];
+  expect(outcomes).toEqual(["ok", "interrupted"]);
+});
+
+test("a task that awaits the stop of another node waits for that node's task", async () => {
+  const { own, other } = await startTwo();
+  const [begun, holders] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
+  const slowTask = async ({ signal }: { signal: AbortSignal }) => {
+    begun.resolve();
+    await aborted(signal);
+    await Bun.sleep(300);
+  };
+  own.whileLocked("second", slowTask, LONG);
+  await begun.promise;
+  const stoppingTask = async () => {
+    await own.stop();
+    holders.resolve(await holdersOf(other, "second"));
+  };
+  other.whileLocked("first", stoppingTask, LONG);
+  expect(await holders.promise).toBe(0);
+});
+
 test("a job that ends its schedule and ignores its signal keeps its lock until it returns", async () => {
   const { own, other } = await startTwo();
   const mayReturn = Promise.withResolvers<void>();

@@ -343,6 +343,8 @@ class AsyncAttachedCluster(AsyncCluster):
 
     async def _close(self) -> None:
         if not is_forked():  # a child must not detach its parent
+            # First, or a job that returns early for the program's shutdown would count as `ok`.
+            self._schedules.stop()
             await self._process.close()
             await super()._close()
 

@@ -13,6 +13,7 @@ from .._arguments import check_callable
 from .._errors import HedgerowError, closed_error, message_of
 from .fork import check_process, is_forked
 from .program_exit import ends_program
+from .program_work import running_job
 from .threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
 Result = TypeVar("Result")
@@ -190,8 +191,10 @@ def check_blocking(**arguments: object) -> None:
 async def call_in_thread(start: Callable[[Callable[[], None]], object], function: Callable[[], object]) -> None:
     """Runs a function with a `work_starter`. Threads cannot be canceled, so the first cancellation waits for it."""
     result = concurrent.futures.Future[BaseException | None]()  # as its exception, a TimeoutError would lose its stack
+    job = running_job.get()
 
     def call() -> None:
+        running_job.set(job)
         try:
             if inspect.iscoroutine(returned := function()):
                 returned.close()

@@ -19,6 +19,11 @@ def ends_program(error: BaseException) -> bool:
     return isinstance(error, KeyboardInterrupt)
 
 
+def is_in_signal_handler() -> bool:
+    frames = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
+    return any(_is_signal_handler(frame, caller) for frame, caller in pairwise(frames))
+
+
 def _is_signal_handler(frame: FrameType, caller: FrameType) -> bool:
     """A handler is installed, unless it has replaced itself. It also gets the interrupted frame as an argument."""
     installed = (getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals())

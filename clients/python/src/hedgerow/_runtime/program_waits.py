@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 from .._errors import HedgerowError, closed_error
 from .event_poller import EventPoller
@@ -13,16 +13,18 @@ from .timers import Timer
 Until = asyncio.Event | threading.Event | None
 
 _END_WAITS_AFTER = 3
-"""Seconds after its `lost` from which work counts as stuck in a wait. The work then has 2 seconds left to return.
+"""Seconds after its `lost`, and after the last grace, from which work counts as stuck in a wait.
 
-An earlier end would fail the program's other waits whenever some work takes a moment to clean up.
+The work then has 2 seconds left to return. An earlier end would fail the program's other waits whenever some work
+takes a moment to clean up.
 """
 
 
 class ProgramWaits:
     """A job that waits without passing its `lost` cannot return when its client closes, and would count as crashed.
 
-    A wait does not tell which work it belongs to, so `close` ends all waits while any work is stuck.
+    A wait does not tell which work it belongs to, so `close` ends all waits while any work is stuck. A job within
+    its grace may need its waits, so no work counts as stuck before the last grace is over.
     """
 
     def __init__(self) -> None:
@@ -30,7 +32,41 @@ class ProgramWaits:
         """Set when a wait that begins now must end."""
         self._stuck = 0
         """Number of jobs, tasks and handlers that are stuck."""
-        self._has_ended_waits = False
+        self._jobs_in_grace: set[Signal] = set()
+        """The `lost` of each running job, until it is set."""
+        self._deferred: set[Callable[[], object]] = set()
+        """Each starts a timer of `after_graces`."""
+
+    @contextmanager
+    def sparing_job(self, lost: Signal) -> Iterator[None]:
+        """The block runs a job. No wait ends before `lost`, the job's, is set."""
+
+        def end_grace() -> None:
+            self._jobs_in_grace.discard(lost)
+            while self._deferred and not self._jobs_in_grace:
+                self._deferred.pop()()
+
+        self._jobs_in_grace.add(lost)
+        try:
+            with lost.listening(end_grace):
+                yield
+        finally:
+            end_grace()
+
+    @contextmanager
+    def after_graces(self, seconds: float, callback: Callable[[], object]) -> Iterator[None]:
+        """Calls `callback` if the block lasts for `seconds` after the last job's grace."""
+        with ExitStack() as timer:
+
+            def start() -> None:
+                timer.callback(Timer(seconds, callback).cancel)
+
+            if self._jobs_in_grace:
+                self._deferred.add(start)
+                timer.callback(self._deferred.discard, start)
+            else:
+                start()
+            yield
 
     @contextmanager
     def ending_if_stuck(self) -> Iterator[None]:
@@ -39,22 +75,17 @@ class ProgramWaits:
 
         def end_waits() -> None:
             nonlocal is_stuck
-            is_stuck = self._has_ended_waits = True
+            is_stuck = True
             self._stuck += 1
             self.ended.abort(closed_error())
 
-        timer = Timer(_END_WAITS_AFTER, end_waits)
         try:
-            yield
+            with self.after_graces(_END_WAITS_AFTER, end_waits):
+                yield
         finally:
-            timer.cancel()
             self._stuck -= is_stuck
-            if is_stuck and self._stuck == 0:  # a job within its grace may need further locks
+            if is_stuck and self._stuck == 0:  # the work that `close` signals next may need locks to clean up
                 self.ended = Signal()
-
-    def has_caused(self, error: BaseException | None) -> bool:
-        """Whether the error may be that of a wait which was ended because of stuck work."""
-        return self._has_ended_waits and isinstance(error, HedgerowError) and error.code == "stopped"
 
     @contextmanager
     def following(self, what: str, until: Until, end: Callable[[HedgerowError], object]) -> Iterator[None]:

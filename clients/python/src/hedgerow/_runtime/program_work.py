@@ -1,11 +1,25 @@
-"""Tells whether a task of asyncio runs a client's job, task or handler."""
+"""Tells whether the running code belongs to a client's job, task or handler."""
 
 import asyncio
 import weakref
 from collections.abc import Callable
+from contextvars import Context, ContextVar, copy_context
 from typing import Any, TypeVar
 
+from .program_exit import is_in_signal_handler
+
 _Argument = TypeVar("_Argument")
+
+running_job = ContextVar[object]("running_job", default=None)
+"""The `Run` of the job to which the running code belongs. A call that a thread passes to the loop keeps the value."""
+
+
+def callers_context() -> Context:
+    """A copy of the running code's context. A signal handler belongs to no job, though it may interrupt one."""
+    context = copy_context()
+    if running_job.get() is not None and is_in_signal_handler():
+        context.run(running_job.set, None)
+    return context
 
 
 class ProgramWork:

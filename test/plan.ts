@@ -138,6 +138,7 @@ const SCOPED_CLIENTS = "test/interop/scoped-clients.test.ts";
 const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
+const OLDER_ENDINGS = "test/client-rules/long/older-endings.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const CLIENT_RUNTIMES = inFolder("repo/long", "go-versions", "python-versions");
 const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
@@ -212,6 +213,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAKE_TIMERS,
   FROZEN_NODE,
   CLIENT_INSTALLERS,
+  OLDER_ENDINGS,
   OLDEST_BUN,
   CLIENT_RUNTIMES,
   MEASURED,
@@ -471,6 +473,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     files: [
       ...inFolder("process", "releases/*", "released-holds"),
       ...OLDER_NODES,
+      OLDER_ENDINGS,
       ...inFolder("repo/package", "released", "types"),
       "test/values/values.test.ts",
       "test/unit/node/slow/released.test.ts",

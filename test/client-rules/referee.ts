@@ -47,8 +47,14 @@ type Request = SentRequest & {
 type ClientEvent = Exclude<RunnerEvent, { event: "request" | "abort" }> | Request;
 type DefaultResponse = Extract<NodeStep, { whenever: Method }>;
 
-/** Throws at the first step that the client does not follow. The error has all that happened until then. */
-export function play(runner: RunnerProcess, played: Case): Promise<void> {
+/** An event of a case, with its simulated time. */
+export interface TimedEvent {
+  readonly atMs: number;
+  readonly event: ClientEvent;
+}
+
+/** Returns all events. Throws at the first step that the client does not follow, with all that happened until then. */
+export function play(runner: RunnerProcess, played: Case): Promise<readonly TimedEvent[]> {
   return new Referee(runner).play(played);
 }
 
@@ -73,12 +79,13 @@ class Referee {
   readonly #delayed: { dueMs: number; request: Request; response: Response }[] = [];
   /** All requests so far, with their times. */
   readonly #sent: { atMs: number; request: Request }[] = [];
+  readonly #allEvents: TimedEvent[] = [];
   readonly #history: string[] = [];
   #nowMs = 0;
 
   constructor(private readonly runner: RunnerProcess) {}
 
-  async play({ name: _, client = {}, steps, ...unknown }: Case): Promise<void> {
+  async play({ name: _, client = {}, steps, ...unknown }: Case): Promise<TimedEvent[]> {
     const { addresses = 1, timeoutMs, shareRequests = true, ...other } = client;
     refuseFields(Object.keys({ ...unknown, ...other }));
     const urls = ["a", "b", "c"].slice(0, addresses).map(urlOf);
@@ -96,6 +103,7 @@ class Referee {
       throw new Error(`${(error as Error).message}\nat ${position}\n${history}`);
     }
     await this.#run({ do: "finish" });
+    return this.#allEvents;
   }
 
   async #playStep(step: Step): Promise<void> {
@@ -303,6 +311,7 @@ class Referee {
 
   #addEvent(event: ClientEvent): void {
     this.#events.push(event);
+    this.#allEvents.push({ atMs: this.#nowMs, event });
     this.#record(this.#describe(event));
   }
 

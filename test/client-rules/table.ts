@@ -45,6 +45,8 @@ import { WAITING_STREAMS } from "./cases/waiting-streams.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
+import { ENDINGS, resultIn } from "./ending-results.ts";
+import { CELLS, playEnding } from "./endings.ts";
 import { chosenRelease, type ClientName } from "./runner-commands.ts";
 import { CASE_MS, RunnerPool } from "./runner-pool.ts";
 
@@ -148,6 +150,12 @@ export function testTable(client: ClientName): void {
     for (const [topic, cases] of Object.entries(TABLE))
       for (const each of cases)
         test(`${topic}: ${each.name}`, async () => void (await runners.play(each)), CASE_MS);
+
+    for (const [row, column] of CELLS) {
+      const expected = resultIn(ENDINGS[column][row], client) as string;
+      const check = async () => expect(await playEnding(runners, row, column)).toBe(expected);
+      test(`endings: ${row}: ${column}`, check, CASE_MS);
+    }
 
     for (const { problem, ...each } of CONTROLS) {
       const check = async () =>

@@ -135,7 +135,7 @@ class AsyncCluster:
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._task_failures = FailureCounts()
-        self._schedules = Schedules(calls, self._work)
+        self._schedules = Schedules(calls, self._claims.renewer, self._work)
         self._support = BackgroundGroup()
         """Mirrors and the report of lost ephemeral keys. They stop last, since tasks and jobs may need them."""
         self._ephemeral_lock = EphemeralLock(self._claims, self._support, on_ephemeral_lost)

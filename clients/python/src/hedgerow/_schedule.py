@@ -29,6 +29,7 @@ from ._shared_runs.limits import REQUEST_TIMEOUT
 from ._shared_runs.shared_runs import SharedRuns
 from ._tasks import pause
 from ._transport.calls import Calls
+from ._transport.connection import Connection
 from ._transport.retry_rules import is_outside_scope, is_transient
 from ._transport.service import Service
 from ._types import Run
@@ -230,16 +231,16 @@ class Schedule:
         """Starts the renewals of an attempt. Returns None if it is lost before a node has confirmed it."""
         renewal = pb.RenewRunRequest(name=self._request.name, token=granted.token, own_timer=True)
 
-        async def renew(timeout: float) -> Duration | None:
-            return (await self._calls.call(Service.renew_run, renewal, "read", timeout)).lease
+        async def renew(connection: Connection, timeout: float) -> Duration | None:
+            return (await connection.call(Service.renew_run, renewal, timeout, self._calls.closed, None)).lease
 
-        what = f"attempt {status.attempt} of {self._what}"
-        grant = Grant(granted.token, granted.lease, renew, lambda _: asyncio.sleep(0))
-        claim = Claim(what, self._shared.renewals.add(renewal, grant), sent_at, self._calls.blocks)
+        what, shared = f"attempt {status.attempt} of {self._what}", self._shared.renewals.shared
+        grant = Grant(granted.token, granted.lease, renew, lambda _: asyncio.sleep(0), "attempt", shared, renewal)
+        claim = Claim(what, grant, sent_at, self._shared.renewer)
         try:
             await claim.confirm()
         except BaseException as error:
-            await self._release(claim)
+            await claim.release()
             if not isinstance(error, HedgerowError):
                 raise
             logger.error("the outcome of %s is not recorded: %s", what, error)
@@ -263,7 +264,7 @@ class Schedule:
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", attempt.what, error)
         finally:
-            await self._release(claim)
+            await claim.release()
 
     async def _report(self, request: pb.FinishRunRequest, claim: Claim, stopping: Signal) -> None:
         """Reports the job's outcome. Retries through an outage until the schedule ends.
@@ -284,7 +285,3 @@ class Schedule:
                     raise
                 self._warn(error)
             await pause(_REPORT_PAUSE, stopping)  # if the schedule ends now, the loop tries once more
-
-    async def _release(self, claim: Claim) -> None:
-        self._shared.renewals.remove()
-        await claim.release()

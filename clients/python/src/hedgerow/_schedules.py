@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_callable, check_count, check_text, check_type, seconds_of
+from ._claims.renewer import Renewer
 from ._errors import closed_error
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._job import Job
@@ -31,14 +32,14 @@ long.
 
 
 class Schedules:
-    def __init__(self, calls: Calls, work: ProgramWork) -> None:
+    def __init__(self, calls: Calls, renewer: Renewer, work: ProgramWork) -> None:
         self.longest_grace = 0.0
         """The longest `grace` of any schedule so far: the seconds for which a job may go on when the client closes."""
         self._calls = calls
         self._work = work
         self._closing = Signal()
         self._group = BackgroundGroup()
-        self._shared = SharedRuns(calls)
+        self._shared = SharedRuns(calls, renewer)
         self._stops: dict[str, set[Signal]] = {}
         """The signals that stop the running schedules, by name."""
         self._last: Schedule | None = None

@@ -25,7 +25,7 @@ from .cancel_wait import CANCELED_OPEN, cancel_wait
 from .claim import Claim, Grant
 from .claim_wait import ClaimWait
 from .grant_requests import RESPONSE_TIMEOUT, GrantRequests, LockRequests, PermitRequests
-from .renewal_sender import RenewalSender
+from .renewer import Renewer
 
 DEFAULT_LEASE = 10
 """Seconds. All users of a lock must give the same lease, so all clients have this default."""
@@ -50,11 +50,11 @@ class Claims:
     """The locks and permits of one client: those that it holds, and those that it waits for."""
 
     def __init__(self, calls: Calls) -> None:
+        self.renewer = Renewer(calls)
         self._calls = calls
         self._stopped = Signal()
         self._held: dict[Claim, str | None] = {}
         """Each claim with the name of its lock, or None for a permit."""
-        self._sender = RenewalSender(calls, self._held.__len__)
         self._cleanups: set[asyncio.Task[None]] = set()
         """Releases that continue after their caller is canceled."""
         self._canceled: list[str] = []
@@ -66,10 +66,10 @@ class Claims:
     async def lock(
         self, name: str, lease: Seconds, label: str | None, timeout: Seconds | None, until: Until = None
     ) -> Claim:
-        return await self._acquire(LockRequests(self._calls, self._sender, name, lease, label), timeout, until)
+        return await self._acquire(LockRequests(self._calls, name, lease, label), timeout, until)
 
     async def permit(self, name: str, limit: int, owner: str | None, timeout: Seconds | None, until: Until) -> Claim:
-        requests = PermitRequests(self._calls, self._sender, self._hold_support, name, limit, owner)
+        requests = PermitRequests(self._calls, self._hold_support, name, limit, owner)
         return await self._acquire(requests, timeout, until)
 
     async def release(self, claim: Claim) -> None:
@@ -189,7 +189,7 @@ class Claims:
             seconds = min(_MAX_WAIT, remaining - _LAST_WAIT) if remaining > _MAX_WAIT else remaining
             try:
                 grant = await self._await_grant(requests, seconds, sent_at - wait.since, wait.hold)
-                return await self._confirm(requests, Claim(requests.what, grant, sent_at, self._calls.blocks))
+                return await self._confirm(requests, Claim(requests.what, grant, sent_at, self.renewer))
             except HedgerowError as error:
                 if error.code == "already_held" and requests.what in self._canceled and not wait.is_try:
                     # The owner's canceled request has not left the leader's queue yet.

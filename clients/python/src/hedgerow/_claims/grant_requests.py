@@ -1,7 +1,9 @@
 """The requests that acquire, renew and release one lock or permit."""
 
 import math
+from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import Any
 
 from protobuf.wkt import Duration
 
@@ -10,10 +12,11 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._older import HoldSupport
 from .._runtime.clock import now
 from .._transport.calls import MAX_DURATION, Calls
+from .._transport.connection import Connection
 from .._transport.service import Service
 from .._worker_name import worker_name
 from .claim import Grant
-from .renewal_sender import RenewalSender
+from .claim_renewals import CLAIM_RENEWALS, ClaimRenewal
 
 RESPONSE_TIMEOUT = 5
 """Seconds after the end of the wait within which a node must respond. It may have to find a new leader first."""
@@ -24,13 +27,12 @@ def lease_ms_of(lease: Seconds) -> int:
 
 
 class LockRequests:
-    def __init__(self, calls: Calls, renewals: RenewalSender, name: str, lease: Seconds, label: str | None) -> None:
+    def __init__(self, calls: Calls, name: str, lease: Seconds, label: str | None) -> None:
         label = worker_name() if label is None else label
         check_text(name=name, label=label)
         self.what = f"lock {name!r}"
         self.fence_name: str | None = name
         self._calls = calls
-        self._renewals = renewals
         self._name = name
         self._label = label
         self._lease_ms = lease_ms_of(lease)
@@ -54,22 +56,19 @@ class LockRequests:
             request = pb.ReleaseLockRequest(name=name, token=granted.token)
             await calls.call(Service.release_lock, request, "idempotent", timeout)
 
-        return self._renewals.grant_of(granted.token, granted.lease, renewal, release)
+        return _grant_of(calls, granted.token, granted.lease, renewal, release)
 
 
 class PermitRequests:
     """Without an `owner` each permit gets a new one, since each thread or task needs its own permit."""
 
-    def __init__(
-        self, calls: Calls, renewals: RenewalSender, hold_support: HoldSupport, name: str, limit: int, owner: str | None
-    ) -> None:
+    def __init__(self, calls: Calls, hold_support: HoldSupport, name: str, limit: int, owner: str | None) -> None:
         check_text(name=name, owner="-" if owner is None else owner)
         check_count(1, limit=limit)
         self.what = f"semaphore {name!r} of {limit}"
         self.fence_name: str | None = None
         """A permit is no fence."""
         self._calls = calls
-        self._renewals = renewals
         self._hold_support = hold_support
         self._name = name
         self._limit = limit
@@ -96,7 +95,7 @@ class PermitRequests:
         granted = await calls.attempt(Service.acquire_semaphore, request, _attempt_timeout(calls, wait))
         renewal = pb.AcquireSemaphoreRequest(name=name, limit=limit, owner=owner, hold=hold, wait=Duration())
         release = partial(self.release, hold)
-        return self._renewals.grant_of(owner, granted.lease, renewal, release)
+        return _grant_of(calls, owner, granted.lease, renewal, release)
 
     async def release(self, hold: str, timeout: float) -> None:
         """Needs no response of the acquisition, unlike the release of a lock."""
@@ -109,6 +108,24 @@ class PermitRequests:
 
 
 GrantRequests = LockRequests | PermitRequests
+
+
+def _grant_of(
+    calls: Calls,
+    id: str,
+    lease: Duration | None,
+    renewal: pb.AcquireLockRequest | pb.AcquireSemaphoreRequest,
+    release: Callable[[float], Awaitable[object]],
+) -> Grant:
+    async def renew(connection: Connection, timeout: float) -> Duration | None:
+        method: Any = Service.acquire_semaphore if kind == "permit" else Service.acquire_lock
+        lease: Duration | None = (await connection.call(method, renewal, timeout, calls.closed, None)).lease
+        return lease
+
+    # A response has one lease, and permits wait for a leader while locks do not.
+    kind = renewal.lease_ms if isinstance(renewal, pb.AcquireLockRequest) else "permit"
+    shared = CLAIM_RENEWALS if calls.connection.shares_requests else None
+    return Grant(id, lease, renew, release, kind, shared, ClaimRenewal(renewal))
 
 
 def _attempt_timeout(calls: Calls, wait: float) -> float:

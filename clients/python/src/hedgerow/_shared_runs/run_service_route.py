@@ -56,9 +56,13 @@ class RunServiceRoute:
         return now() < self._refused_until
 
     async def call(
-        self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        timeout: float,
+        only_at: Connection | None = None,
     ) -> Response | None:
-        """Returns None if the request is refused. Each of its schedules must then make its own request."""
+        """Returns None if the request is refused. With `only_at` the call makes a single attempt, at that address."""
 
         async def attempt(
             service: Service, request: Request, /, *, headers: Mapping[str, str], timeout_ms: int | None
@@ -73,7 +77,10 @@ class RunServiceRoute:
         missing = self._missing
         try:
             async with interrupted_by(missing):
-                response = await self._calls.call(attempt, request, "read", timeout)
+                if only_at is None:
+                    response = await self._calls.call(attempt, request, "read", timeout)
+                else:
+                    response = await only_at.call(attempt, request, timeout, self._calls.closed, None)
         except HedgerowError as error:
             if _is_refusal(error):
                 # This error may only say that the client's access token does not allow one schedule of the request.

@@ -10,13 +10,14 @@ from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from .._claims.renewer import Renewer
 from .._runtime.clock import now
 from .._runtime.signal import Signal, interrupted_by
 from .._tasks import pause
 from .._transport.calls import Calls
 from .limits import MAX_ALONE
+from .run_renewals import RunRenewals
 from .run_service_route import RunServiceRoute
-from .shared_renewals import SharedRenewals
 from .shared_waits import SharedWaits
 
 _MAX_RUN_CALLS = 32
@@ -56,11 +57,12 @@ class _CallLimit:
 
 
 class SharedRuns:
-    def __init__(self, calls: Calls) -> None:
+    def __init__(self, calls: Calls, renewer: Renewer) -> None:
+        self.renewer = renewer
         self.schedule_count = 0
         self._route = RunServiceRoute(calls)
         self.waits = SharedWaits(calls, self._route)
-        self.renewals = SharedRenewals(calls, self._route)
+        self.renewals = RunRenewals(self._route)
         self._starts = _CallLimit()
         self._finishes = _CallLimit()
         self._next_slow_start_at = -math.inf
@@ -79,7 +81,7 @@ class SharedRuns:
         async with interrupted_by(stopping):
             await self._starts.enter()
         try:
-            if self.renewals.is_slow:
+            if now() < self.renewals.slow_until:
                 self._next_slow_start_at = max(self._next_slow_start_at, now()) + _SLOW_START_INTERVAL
                 await pause(self._next_slow_start_at - now(), stopping)
             yield

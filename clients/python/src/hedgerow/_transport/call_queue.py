@@ -33,7 +33,7 @@ _MAX_BATCH_BYTES = 256 * 1024
 """Well below the 1 MiB that nginx accepts by default."""
 _CALL_OVERHEAD = 40
 """Maximum bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context."""
-UNSUPPORTED_PAUSE = 60
+_UNSUPPORTED_PAUSE = 60
 """Seconds without batches after a refused one. An older node gets few of them, and its update is noticed soon."""
 
 
@@ -166,7 +166,7 @@ class CallQueue:
         if not self._is_closed and (delay := self._busy_seconds()) > 0:
             self._timer = self._timer or Timer(delay, self._on_timer)
             return
-        for calls in split_batches(self._take_calls()):
+        for calls in _split_batches(self._take_calls()):
             if len(calls) == 1 and not calls[0].needs_batch and not (calls[0].may_wait and self._has_lone_wait()):
                 self.begin_request(calls[0], calls[0].may_wait)
                 calls[0].finish(None)
@@ -208,10 +208,10 @@ class CallQueue:
         self.end_request(call)
 
     def _pause_batches(self) -> None:
-        self._unsupported_until = now() + UNSUPPORTED_PAUSE
+        self._unsupported_until = now() + _UNSUPPORTED_PAUSE
 
 
-def split_batches(calls: Iterator[WaitingCall]) -> Iterator[list[WaitingCall]]:
+def _split_batches(calls: Iterator[WaitingCall]) -> Iterator[list[WaitingCall]]:
     """Yields the calls of each request. Calls with different tokens never share one."""
     batch: list[WaitingCall] = []
     total = 0

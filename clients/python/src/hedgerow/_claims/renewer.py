@@ -1,0 +1,72 @@
+"""Renews all locks, permits and attempts of a client. It puts each claim into a group, which one request renews."""
+
+import asyncio
+import math
+from dataclasses import dataclass, field
+
+from .._runtime.clock import now
+from .._transport.calls import Calls
+from .claim import Claim
+from .renewal_group import RenewalGroup
+
+_MAX_UNSHARED_CLAIMS = 16
+"""Above this number of claims of one kind, they share requests. Users' token functions know the calls of fewer."""
+
+
+@dataclass
+class ClaimKind:
+    """The claims that could share requests, such as all permits."""
+
+    key: object
+    count: int = 0
+    refused_until: float = -math.inf
+    """The kind shares no request before this time, since a node or proxy has refused one."""
+    groups: list[RenewalGroup] = field(default_factory=list)
+
+    def shares(self, time: float) -> bool:
+        return self.count > _MAX_UNSHARED_CLAIMS and time >= self.refused_until
+
+
+class Renewer:
+    def __init__(self, calls: Calls) -> None:
+        self.calls = calls
+        self.duplicate_weight = 0
+        """Total weight of the duplicates that the groups have open."""
+        self._kinds: dict[object, ClaimKind] = {}
+        self._groups: dict[Claim, RenewalGroup] = {}
+
+    def add(self, claim: Claim) -> None:
+        """Renews the claim until `remove` is called."""
+        key = (asyncio.get_running_loop(), claim.grant.kind)  # a program may use one client on several loops
+        kind = self._kinds.get(key) or self._kinds.setdefault(key, ClaimKind(key))
+        kind.count += 1
+        self._join(claim, kind)
+
+    def remove(self, claim: Claim) -> None:
+        if claim in self._groups:
+            kind = self._leave(claim)
+            kind.count -= 1
+            if kind.count == 0:
+                del self._kinds[kind.key]
+
+    def regroup(self, claim: Claim) -> None:
+        """Moves a claim from its own calls to a shared request, or back."""
+        self._join(claim, self._leave(claim))
+
+    def _join(self, claim: Claim, kind: ClaimKind) -> None:
+        shared = claim.grant.shared
+        if shared is None or claim.needs_own_call or not kind.shares(now()):
+            group = RenewalGroup(self, kind)
+        elif unfilled := [each for each in kind.groups if len(each.members) < shared.max_claims]:
+            group = unfilled[0]
+        else:
+            kind.groups.append(group := RenewalGroup(self, kind, shared))
+        self._groups[claim] = group
+        group.add(claim)
+
+    def _leave(self, claim: Claim) -> ClaimKind:
+        group = self._groups.pop(claim)
+        group.remove(claim)
+        if not group.members and group in group.kind.groups:
+            group.kind.groups.remove(group)
+        return group.kind

@@ -48,7 +48,7 @@ func (a *attachment) serve() bool {
 	reading, stopReading := context.WithCancel(a.ctx)
 	defer stopReading()
 	var streams gate
-	a.renewals.spawn(newRenewer(a).run)
+	a.renewals.spawn(newAttachmentRenewer(a).run)
 	streams.spawn(func() { a.keepReading(reading) })
 
 	select {

@@ -38,7 +38,7 @@ export const COUNTING_FROM_RESPONSE: Readonly<Record<string, PrepareDriver>> = {
     ]);
     return ["env", `PYTHONPATH=${folder}`, await installPythonClient(), here("driver_threads.py")];
   },
-  Go: changedGoProgram(here("driver.go"), "renewer.go", [
+  Go: changedGoProgram(here("driver.go"), "attachmentrenewer.go", [
     /grants\.apply\(done\.sequence, done\.sentAt,/,
     "grants.apply(done.sequence, time.Now(),",
   ]),

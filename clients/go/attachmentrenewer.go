@@ -11,10 +11,10 @@ import (
 // noSequence is the sequence of no request. Those of requests begin at 1.
 const noSequence uint64 = 0
 
-// renewer sends the renewals of one attachment, and applies their responses to the process's grants. A renewal is due
-// after the node's interval, and when the roles or the grants in use have changed. Only run's goroutine uses its fields,
-// except attachment and successes.
-type renewer struct {
+// attachmentRenewer sends the renewals of one attachment, and applies their responses to the process's grants. A renewal
+// is due after the node's interval, and when the roles or the grants in use have changed. Only run's goroutine uses its
+// fields, except attachment and successes.
+type attachmentRenewer struct {
 	attachment *attachment
 	successes  chan renewal
 	// Fires when the next renewal is due.
@@ -38,15 +38,15 @@ type renewal struct {
 	response *pb.RenewAttachmentResponse
 }
 
-func newRenewer(a *attachment) *renewer {
-	return &renewer{
-		attachment: a, successes: make(chan renewal), interval: renewalInterval(a.settings.Lease.AsDuration()),
+func newAttachmentRenewer(a *attachment) *attachmentRenewer {
+	return &attachmentRenewer{
+		attachment: a, successes: make(chan renewal), interval: a.settings.Lease.AsDuration() / 8,
 		unsupported: map[*role]bool{}, earlierFailures: a.process.taskFailures.since(nil),
 	}
 }
 
 // run renews until the attachment ends.
-func (r *renewer) run() {
+func (r *attachmentRenewer) run() {
 	r.timer = time.NewTimer(0)
 	defer r.timer.Stop()
 	defer r.attachment.process.leader.Store(nil)
@@ -66,7 +66,7 @@ func (r *renewer) run() {
 
 // changes returns the channel that asks for a renewal at once. While a response is awaited it returns nil, which never
 // delivers. So all changes of that time share the next request.
-func (r *renewer) changes() <-chan struct{} {
+func (r *attachmentRenewer) changes() <-chan struct{} {
 	if r.awaited != noSequence {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (r *renewer) changes() <-chan struct{} {
 }
 
 // renew starts a request. Unless a success resets the timer, another follows beside it after a quarter of the interval.
-func (r *renewer) renew() {
+func (r *attachmentRenewer) renew() {
 	r.sequence++
 	if hasChanged := poll(r.attachment.process.renewNow); hasChanged || r.awaited == noSequence {
 		r.awaited = r.sequence
@@ -89,7 +89,7 @@ func (r *renewer) renew() {
 }
 
 // checkRole reports once that the process needs a role which this node cannot grant. That fails a waiting Attach.
-func (r *renewer) checkRole(needed *role, users string) {
+func (r *attachmentRenewer) checkRole(needed *role, users string) {
 	if needed.users.Load() == 0 || r.unsupported[needed] {
 		return
 	}
@@ -106,7 +106,7 @@ func (r *renewer) checkRole(needed *role, users string) {
 }
 
 // newRequest returns a request with the process's present state.
-func (r *renewer) newRequest() *pb.RenewAttachmentRequest {
+func (r *attachmentRenewer) newRequest() *pb.RenewAttachmentRequest {
 	n, settings := r.attachment.process, r.attachment.settings
 	request := &pb.RenewAttachmentRequest{Attachment: settings.Attachment, Sequence: r.sequence, Roles: n.roles(settings)}
 	failures := n.taskFailures.since(r.earlierFailures)
@@ -119,7 +119,7 @@ func (r *renewer) newRequest() *pb.RenewAttachmentRequest {
 
 // send makes one request, and passes its success to run. Its timeout is half the lease, so a silent node is reported
 // before the attachment expires.
-func (r *renewer) send(request *pb.RenewAttachmentRequest) {
+func (r *attachmentRenewer) send(request *pb.RenewAttachmentRequest) {
 	a, sentAt := r.attachment, time.Now()
 	response, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
 	switch {
@@ -135,7 +135,7 @@ func (r *renewer) send(request *pb.RenewAttachmentRequest) {
 }
 
 // apply ignores a response that a later one has overtaken.
-func (r *renewer) apply(done renewal) {
+func (r *attachmentRenewer) apply(done renewal) {
 	a, n := r.attachment, r.attachment.process
 	if n.grants.hasApplied(done.sequence) {
 		return

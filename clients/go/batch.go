@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/proto"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -93,6 +94,19 @@ func newBatch(q *callQueue, calls []*waitingCall) (b *batch, rest []*waitingCall
 	b.callers.Store(int32(len(b.calls)))
 	b.pending.Store(int32(len(b.calls)))
 	return b, rest
+}
+
+// sendBatchOfOne sends a method that exists only in batches, past the calls that wait in q. Its refusal says nothing about
+// those, so the batch gets a queue of its own.
+func (q *callQueue) sendBatchOfOne(ctx context.Context, method string, request proto.Message) callResult {
+	call, err := newWaitingCall(ctx, q.endpoint, method, request)
+	if err != nil {
+		return callResult{err: err}
+	}
+	call.result = make(chan callResult, 1)
+	b, _ := newBatch(&callQueue{client: q.client, endpoint: q.endpoint, send: q.send}, []*waitingCall{call})
+	b.run()
+	return <-call.result
 }
 
 // leave is called by each call when it no longer waits. The last one frees the slot, so the next calls of the others

@@ -47,6 +47,8 @@ type policy struct {
 	longPoll time.Duration
 	// ErrOverloaded ends the call at once, since its caller repeats it.
 	endsAtOverload bool
+	// For a renewal: the address of the call's only attempt, which gets all of timeout.
+	onlyAt *endpoint
 }
 
 // call makes a unary call at the current node, and repeats it at the next ones as far as the policy allows.
@@ -70,6 +72,9 @@ func callEndpoints[Response any](
 	}
 	ctx, stop := untilStopped(ctx, c.closed)
 	defer stop()
+	if p.onlyAt != nil {
+		return attemptCall(ctx, p.onlyAt, p, p.timeout, attempt)
+	}
 	deadline, hasDeadline := ctx.Deadline()
 	if !hasDeadline || (p.timeout > 0 && time.Until(deadline) > p.timeout) {
 		deadline = cmp.Or(p.deadline, time.Now().Add(cmp.Or(p.timeout, c.timeout)))

@@ -35,7 +35,8 @@ type Config struct {
 	Addresses []string
 	// A token that the nodes' --client-token-file lists.
 	Token string
-	// Returns the token for each attempt of a call, from the call's context. Excludes Token.
+	// Returns the token for each attempt of a call, from the call's context. A renewal that many locks, permits or jobs
+	// share has an empty context. Excludes Token.
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config
@@ -59,8 +60,8 @@ type Config struct {
 // Client calls the nodes of one cluster. It is safe for concurrent use. Its locks, permits and ephemeral keys last until
 // [Client.Close], even if nodes stop.
 //
-// Every method reaches a node through call, a resumedStream or the publisher, which share the current endpoint. A claim renews each lock, permit
-// and attempt of a schedule.
+// Every method reaches a node through call, a resumedStream or the publisher, which share the current endpoint.
+// The renewer keeps each lock, permit and attempt of a schedule.
 type Client struct {
 	endpoints []*endpoint
 	current   atomic.Pointer[endpoint]
@@ -76,9 +77,9 @@ type Client struct {
 	schedules *scheduleSet
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
-	// Number of the locks and permits among the claims.
-	acquiredClaims atomic.Int32
-	claimGroups    *claimGroups
+	renewer   renewer
+	// nil if the client shares no requests.
+	claimRenewals *sharedRenewals
 	// The set of each open *recordSender.
 	spillWriters sync.Map
 	// Timeout of a call that appends or fetches records.
@@ -127,6 +128,7 @@ func Connect(config Config) (*Client, error) {
 		timeout:    cmp.Or(config.Timeout, defaultTimeout),
 		logger:     cmp.Or(config.Logger, slog.Default()),
 		worker:     fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
+		renewer:    renewer{kinds: map[string]*claimKind{}},
 		readCalls:  make(callLimit, maxKeyCalls),
 		writeCalls: make(callLimit, maxKeyCalls),
 		watchReads: watchReads{limit: make(callLimit, maxBatchCalls), lone: make(callLimit, maxLoneWatchReads)},
@@ -143,12 +145,12 @@ func Connect(config Config) (*Client, error) {
 		}
 		if config.ShareRequests || (config.Transport == nil && !config.DisableSharedRequests) {
 			endpoint.api, endpoint.feeds = newSharingAPI(c, endpoint), newAddressFeeds(c, endpoint)
+			c.claimRenewals = &sharedRenewals{maxGroupClaims, (*Client).renewClaims}
 		}
 		// A request that arrives while the node closes its port is reset, and its outcome is unknown.
 		endpoint.onStopping = func() { c.current.CompareAndSwap(endpoint, c.endpointAfter(endpoint)) }
 		c.endpoints = append(c.endpoints, endpoint)
 	}
-	c.claimGroups = newClaimGroups(c)
 	c.current.Store(c.endpoints[0])
 	c.closeBegun, c.beginClose = context.WithCancel(context.Background())
 	c.closing, c.startClose = context.WithCancel(context.Background())

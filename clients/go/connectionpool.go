@@ -49,12 +49,13 @@ func (p *connectionPool) RoundTrip(request *http.Request) (*http.Response, error
 	return nil, err
 }
 
-// reconnect gives later requests new connections, which a Service may lead to another pod. Requests in progress keep
-// theirs. It replaces the transport, since a silent HTTP/2 connection with a watch is never idle.
-func (p *connectionPool) reconnect() {
+// reconnectUnlessAfter gives later requests new connections, which a Service may lead to another pod. It does nothing if
+// that has happened after moment. Requests in progress keep their connections. It replaces the transport, since a silent
+// HTTP/2 connection with a watch is never idle.
+func (p *connectionPool) reconnectUnlessAfter(moment time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.reconnectedAt) >= minReconnectInterval {
+	if !p.reconnectedAt.After(moment) {
 		p.reconnectedAt = time.Now()
 		p.transport.Swap(p.newTransport()).CloseIdleConnections()
 	}

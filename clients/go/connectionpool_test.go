@@ -27,7 +27,7 @@ func TestReconnectsLeaveABusyHTTP2ConnectionAtMostOnceASecond(t *testing.T) {
 		}
 		defer response.Body.Close()
 		connections[response.Header.Get("Client")] = true
-		pool.reconnect()
+		(&endpoint{transport: pool}).reconnect()
 	}
 	if limit := 2 + int(time.Since(began)/time.Second); len(connections) < 2 || len(connections) > limit {
 		t.Errorf("got %d connections, want 2 to %d", len(connections), limit)

@@ -16,10 +16,10 @@ const (
 )
 
 // mayDuplicate reports whether several requests of a call that is safe to repeat may be in flight. A second acquisition could
-// get a second grant, and renewals overlap by their own rules.
+// get a second grant.
 func mayDuplicate(request any) bool {
 	switch request.(type) {
-	case *pb.AcquireLockRequest, *pb.AcquireSemaphoreRequest, *pb.AcquireRunRequest, *pb.RenewRunRequest:
+	case *pb.AcquireLockRequest, *pb.AcquireSemaphoreRequest, *pb.AcquireRunRequest:
 		return false
 	case *pb.PauseScheduleRequest, *pb.ResumeScheduleRequest: // a duplicate could outlast its call, and undo the next one
 		return false

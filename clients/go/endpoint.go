@@ -96,10 +96,13 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 	return e, nil
 }
 
-// reconnect is [connectionPool.reconnect]. It leaves a Config.Transport alone, which may serve other hosts too.
-func (e *endpoint) reconnect() {
+// reconnect replaces the connections, at most once in minReconnectInterval.
+func (e *endpoint) reconnect() { e.reconnectUnlessAfter(time.Now().Add(-minReconnectInterval)) }
+
+// reconnectUnlessAfter is that of [connectionPool]. It leaves a Config.Transport alone, which may serve other hosts too.
+func (e *endpoint) reconnectUnlessAfter(moment time.Time) {
 	if pool, isOwn := e.transport.(*connectionPool); isOwn {
-		pool.reconnect()
+		pool.reconnectUnlessAfter(moment)
 	}
 }
 

@@ -82,12 +82,9 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 		token := response.GetToken()
 		renewal := &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token}
 		return grant{
-			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt, isAcquired: true,
-			joinGroup: c.claimGroups.joinFuncOf(claimRenewal{lock: renewal}),
-			renew: func(ctx context.Context) (time.Duration, error) {
-				response, err := call(ctx, c, c.renewalPolicy(what), api.AcquireLock, renewal)
-				return response.GetLease().AsDuration(), err
-			},
+			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			kind: "lock for " + settings.lease.String(), renewal: renewal, shared: c.claimRenewals,
+			renew: func(ctx context.Context, e *endpoint) (leaseResponse, error) { return e.api.AcquireLock(ctx, renewal) },
 			release: func(ctx context.Context) error {
 				_, err := call(ctx, c, holding, api.ReleaseLock, &pb.ReleaseLockRequest{Name: name, Token: token})
 				return err

@@ -1,189 +1,226 @@
 package hedgerow
 
 import (
-	"errors"
 	"slices"
-	"sync"
 	"time"
 )
 
-// Maximum different leases with groups. Each needs a request of its own, so many small groups would cost more than they save.
-const maxGroupedLeases = 16
-
-// errRenewAlone says that a claim, or each claim of a group, needs a call of its own.
-var errRenewAlone = errors.New("the claim must renew itself")
-
-// requestState is the state of a group's request.
-type requestState int
-
 const (
-	requestSucceeded requestState = iota
-	requestFailed
-	requestSilent
+	// Maximum time between two comparisons of the clock with a deadline. Timers do not count a suspend of the machine.
+	maxCheckInterval = time.Second
+	// Maximum time between the requests for an unconfirmed claim, since its work waits for them.
+	maxUnconfirmedPause = 500 * time.Millisecond
+	// Maximum open requests of one group. A silent node would otherwise get hundreds for an unconfirmed claim with a long lease.
+	maxOpenRenewals = 16
+	// Maximum total weight of a client's duplicates. Without it, thousands of claims would make a slow node slower.
+	maxDuplicateWeight = 256
+	// A duplicate weighs its number of claims divided by this number, rounded up.
+	claimsPerWeight = 64
+	// Time without shared requests after a node or proxy has refused one. In a rollout a newer node follows soon.
+	renewalsRefusedTime = 10 * time.Second
 )
 
-type groupCall struct {
-	timeout time.Duration
-	// The state of the group's previous request.
-	previous requestState
-}
-
-type groupResult struct {
-	// The lease of the renewed claims, counted from when the request was sent.
-	lease time.Duration
-	// The errors of the other claims, by their position in the request.
-	unrenewed map[int]error
-}
-
-// sendGroup sends one group's request. An Item names a claim in it.
-type sendGroup[Item any] func([]Item, groupCall) (groupResult, error)
-
-// renewalGroups divides claims into groups of at most maxSize.
-type renewalGroups[Item any] struct {
-	maxSize int
-	// Called once for each group.
-	newSender func() sendGroup[Item]
-
-	// Also guards the fields of each group. A claim locks its own mutex first, so no method of a claim may run under this one.
-	mu    sync.Mutex
-	byKey map[uint32][]*renewalGroup[Item]
-}
-
-// renewalGroup renews claims of one lease with one timer and one request. The requests keep their pace while a node is
-// silent, so a change of nodes brings no wave of retries.
-type renewalGroup[Item any] struct {
-	all    *renewalGroups[Item]
-	key    uint32
-	send   sendGroup[Item]
-	blocks *blockMeter
-	// Calls tick.
-	timer *time.Timer
-
-	members map[*claim]Item
-	lease   time.Duration
-	renewAt time.Time
-	// The number and the state of the latest request.
-	requests int
-	state    requestState
+// renewalGroup has the claims that one request renews. It decides when that request is sent, sent again, and to which
+// node. All its methods but wake, send and apply need the renewer's mutex.
+type renewalGroup struct {
+	client *Client
+	kind   *claimKind
+	// nil if the group has one claim, which makes its own calls.
+	shared  *sharedRenewals
+	members []*claim
+	// The requests since the last success that have not ended.
+	open []*renewalRequest
+	// The latest request since the last success, or nil, and the time of the first one.
+	latest      *renewalRequest
+	tryingSince time.Time
+	// No request leaves before this time.
+	retryAt time.Time
 	// The time that the last successful request has taken.
 	latency time.Duration
+	// Calls wake at wakeAt.
+	timer  *time.Timer
+	wakeAt time.Time
 }
 
-// join adds a claim whose mutex the caller holds. Only claims with the same key share a group. They must have the same lease.
-// It returns nil if too many other keys have groups. The key 0 always gets one, and does not count.
-func (all *renewalGroups[Item]) join(cl *claim, item Item, key uint32) (leave func()) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	groups := all.byKey[key]
-	leases := len(all.byKey) - min(1, len(all.byKey[0]))
-	if key != 0 && len(groups) == 0 && leases >= maxGroupedLeases {
-		return nil
-	}
-	index := slices.IndexFunc(groups, func(g *renewalGroup[Item]) bool { return len(g.members) < all.maxSize })
-	if index < 0 {
-		g := &renewalGroup[Item]{
-			all: all, key: key, send: all.newSender(), blocks: &cl.client.blocks,
-			members: map[*claim]Item{}, lease: cl.lease, renewAt: cl.renewAt,
-		}
-		g.timer = time.AfterFunc(g.pauseBefore(cl.deadline), g.tick)
-		index, groups = len(groups), append(groups, g)
-		all.byKey[key] = groups
-	}
-	g := groups[index]
-	g.members[cl] = item
-	return func() { g.remove(cl) }
+type renewalRequest struct {
+	claims  []*claim
+	to      *endpoint
+	timeout time.Duration
+	sentAt  time.Time
+	// Time of the next request if this one fails.
+	retryAt time.Time
+	// Whether an earlier request has failed, or is still open.
+	isRetry bool
+	// 0 unless the request is a duplicate.
+	weight int
 }
 
-func newRenewalGroups[Item any](maxSize int, newSender func() sendGroup[Item]) *renewalGroups[Item] {
-	return &renewalGroups[Item]{maxSize: maxSize, newSender: newSender, byKey: map[uint32][]*renewalGroup[Item]{}}
+func newRenewalGroup(c *Client, kind *claimKind, shared *sharedRenewals) *renewalGroup {
+	g := &renewalGroup{client: c, kind: kind, shared: shared}
+	g.timer = time.AfterFunc(never, g.wake)
+	return g
+}
+
+func (g *renewalGroup) add(cl *claim) {
+	cl.group, g.members = g, append(g.members, cl)
+	if len(g.members) == 1 || cl.renewAt().Before(g.wakeAt) {
+		g.tick()
+	}
 }
 
 // remove ends the group with its last member.
-func (g *renewalGroup[Item]) remove(cl *claim) {
-	all := g.all
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if delete(g.members, cl); len(g.members) > 0 {
-		return
-	}
-	g.timer.Stop()
-	all.byKey[g.key] = slices.DeleteFunc(all.byKey[g.key], func(each *renewalGroup[Item]) bool { return each == g })
-	if len(all.byKey[g.key]) == 0 {
-		delete(all.byKey, g.key)
-	}
-}
-
-// tick ends the claims that have expired, sends a renewal if one is due, and sets the timer for its next call.
-func (g *renewalGroup[Item]) tick() {
-	g.all.mu.Lock()
-	claims, _ := g.listLocked()
-	g.all.mu.Unlock()
-	now := time.Now()
-	firstDeadline := now.Add(maxCheckInterval)
-	for _, cl := range claims {
-		if deadline, isHeld := cl.checkInGroup(now); isHeld && deadline.Before(firstDeadline) {
-			firstDeadline = deadline
-		}
-	}
-	g.all.mu.Lock()
-	defer g.all.mu.Unlock()
+func (g *renewalGroup) remove(cl *claim) {
+	cl.group, g.members = nil, without(g.members, cl)
 	if len(g.members) == 0 {
+		g.timer.Stop()
+		g.endRetries()
+		g.kind.sharedGroups = without(g.kind.sharedGroups, g)
+	}
+}
+
+func (g *renewalGroup) wake() {
+	g.client.renewer.mu.Lock()
+	defer g.client.renewer.mu.Unlock()
+	g.tick()
+}
+
+// tick removes the claims that have ended or expired, sends a request if one is due, and sets the timer for its next call.
+func (g *renewalGroup) tick() {
+	now, pause := time.Now(), maxCheckInterval
+	var first *claim
+	for _, cl := range slices.Backward(g.members) { // a removal moves the later members
+		if cl.errAt(now) != nil {
+			g.client.renewer.removeLocked(cl)
+			continue
+		}
+		pause = min(pause, cl.deadline.Sub(now))
+		if first == nil || cl.renewAt().Before(first.renewAt()) {
+			first = cl
+		}
+	}
+	if first == nil {
 		return
 	}
-	if !now.Before(g.renewAt) {
-		call := groupCall{timeout: max(minRenewalInterval, g.lease/2), previous: g.state}
-		// A node that was slow gets longer before the next request leaves beside this one, which would slow it further.
-		duplicateDelay := max(minRenewalInterval, renewalInterval(g.lease), min(2*g.latency, g.lease/4))
-		g.requests, g.state, g.renewAt = g.requests+1, requestSilent, now.Add(duplicateDelay)
-		claims, items := g.listLocked()
-		go g.renew(g.requests, claims, items, call)
+	if !now.Before(first.renewAt()) && !now.Before(g.retryAt) {
+		g.renew(first, now)
 	}
-	g.timer.Reset(g.pauseBefore(firstDeadline))
+	pause = min(pause, max(first.renewAt().Sub(now), g.retryAt.Sub(now)))
+	g.wakeAt = now.Add(pause)
+	g.client.blocks.watchFor(pause + blockCheckInterval)
+	g.timer.Reset(pause)
 }
 
-func (g *renewalGroup[Item]) listLocked() ([]*claim, []Item) {
-	claims, items := make([]*claim, 0, len(g.members)), make([]Item, 0, len(g.members))
-	for cl, item := range g.members {
-		claims, items = append(claims, cl), append(items, item)
+// renew sends a request if the limits allow it. first is the member that was due first, and its lease sets the pace.
+func (g *renewalGroup) renew(first *claim, now time.Time) {
+	c, previous := g.client, g.latest
+	pause := first.leaseOver(32)
+	if !first.isConfirmed() {
+		pause = min(pause, maxUnconfirmedPause)
 	}
-	return claims, items
-}
+	request := &renewalRequest{timeout: first.leaseOver(2), sentAt: now, retryAt: now.Add(pause), isRetry: previous != nil}
+	if request.isRetry {
+		request.to = c.endpointAfter(previous.to)
+	} else {
+		request.to, g.tryingSince = c.current.Load(), now
+		// A node that was slow gets longer before the first duplicate, which would slow it further.
+		pause = max(pause, min(2*g.latency, first.leaseOver(4)))
+	}
+	g.retryAt = now.Add(pause)
+	if len(g.open) > 0 {
+		request.weight = (len(g.members) + claimsPerWeight - 1) / claimsPerWeight
+	}
+	if len(g.open) >= maxOpenRenewals || c.renewer.duplicateWeight+request.weight > maxDuplicateWeight {
+		return
+	}
 
-// pauseBefore returns the time until this deadline, or until the next renewal if that is earlier.
-func (g *renewalGroup[Item]) pauseBefore(deadline time.Time) time.Duration {
-	pause := min(time.Until(deadline), time.Until(g.renewAt), maxCheckInterval)
-	g.blocks.watchFor(pause + blockCheckInterval)
-	return pause
-}
-
-func (g *renewalGroup[Item]) renew(request int, claims []*claim, items []Item, call groupCall) {
-	sentAt := time.Now()
-	result, errOfAll := g.send(items, call)
-	state := requestFailed
-	for position, cl := range claims {
-		err := errOfAll
-		if err == nil {
-			err = result.unrenewed[position]
+	request.claims = slices.Clone(g.members)
+	g.latest, g.open = request, append(g.open, request)
+	c.renewer.duplicateWeight += request.weight
+	if g.shared == nil {
+		first.ownCalls.Add(1)
+	}
+	// Behind one address, such as a Kubernetes Service, only a new connection reaches another node.
+	replacesConnections := now.Sub(g.tryingSince) >= first.leaseOver(8)
+	go func() {
+		if replacesConnections {
+			previous.to.reconnectUnlessAfter(previous.sentAt)
 		}
-		switch err {
-		case nil:
-			state = requestSucceeded
-			cl.extend(sentAt, result.lease)
-		case errRenewAlone:
-			cl.renewAlone()
-		default:
-			cl.failRenewal(err)
+		outcomes, err := g.send(request)
+		g.apply(request, outcomes, err)
+	}()
+}
+
+// send makes the request's only attempt.
+func (g *renewalGroup) send(request *renewalRequest) ([]renewalOutcome, error) {
+	p := policy{what: "renewal", allowedInClose: true, onlyAt: request.to, timeout: request.timeout}
+	if g.shared != nil {
+		return g.shared.send(g.client, p, request.claims)
+	}
+	cl := request.claims[0]
+	defer cl.ownCalls.Done()
+	response, err := callEndpoints(cl.callCtx, g.client, p, cl.grant.renew)
+	if err != nil {
+		return nil, err
+	}
+	return []renewalOutcome{{lease: response.GetLease().AsDuration()}}, nil
+}
+
+// apply takes a request's outcome for each claim, or its error for all. It succeeds if no member needs a further one.
+func (g *renewalGroup) apply(request *renewalRequest, outcomes []renewalOutcome, err error) {
+	r := &g.client.renewer
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, hasRenewed, hasFailed := time.Now(), false, false
+	if err == errRenewAlone {
+		g.kind.refusedUntil = now.Add(renewalsRefusedTime)
+	}
+	if err != nil {
+		outcomes = slices.Repeat([]renewalOutcome{{err: err}}, len(request.claims))
+	}
+	wasOpen := slices.Contains(g.open, request)
+	if wasOpen {
+		g.open = without(g.open, request)
+		r.duplicateWeight -= request.weight
+	}
+	for position, cl := range request.claims {
+		if cl.group != g {
+			continue
+		}
+		cl.apply(outcomes[position], request.sentAt, now)
+		isRenewed := !cl.renewedAt.Before(request.sentAt)
+		hasRenewed = hasRenewed || isRenewed
+		switch {
+		case cl.ctx.Err() != nil:
+			r.removeLocked(cl)
+		case g.kind.sharedRenewalsOf(cl, now) != g.shared:
+			g.remove(cl)
+			g.kind.groupFor(cl, now).add(cl)
+		case !isRenewed:
+			hasFailed = true
 		}
 	}
-	g.all.mu.Lock()
-	pause := renewalRetryInterval(g.lease)
-	if state == requestSucceeded {
-		g.lease, g.latency = result.lease, time.Since(sentAt)
-		pause = max(minRenewalInterval, renewalInterval(g.lease))
+	if wasOpen && !hasFailed {
+		// Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
+		if hasRenewed && request.isRetry {
+			g.client.current.Store(request.to)
+		}
+		g.latency = now.Sub(request.sentAt)
+		g.endRetries()
+	} else if request == g.latest {
+		g.retryAt = request.retryAt
 	}
-	if request == g.requests {
-		g.state, g.renewAt = state, sentAt.Add(pause)
-	}
-	g.all.mu.Unlock()
 	g.tick()
+}
+
+// endRetries stops counting the open requests. Their responses may still extend leases.
+func (g *renewalGroup) endRetries() {
+	for _, request := range g.open {
+		g.client.renewer.duplicateWeight -= request.weight
+	}
+	g.open, g.latest, g.retryAt = nil, nil, time.Time{}
+}
+
+// without removes an item from a slice in place.
+func without[T comparable](items []T, item T) []T {
+	return slices.DeleteFunc(items, func(each T) bool { return each == item })
 }

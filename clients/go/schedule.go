@@ -274,13 +274,11 @@ func (s *schedule) confirm(ctx context.Context, granted *pb.AcquireRunResponse, 
 	c, renewal := s.client, &pb.RenewRunRequest{Name: s.name, Token: granted.Token, OwnTimer: proto.Bool(true)}
 	g := grant{
 		id: granted.Token, lock: granted.Lock, lease: granted.Lease.AsDuration(), sentAt: sentAt,
-		renew: func(ctx context.Context) (time.Duration, error) {
-			response, err := call(ctx, c, policy{what: s.what, allowedInClose: true}, api.RenewRun, renewal)
-			return response.GetLease().AsDuration(), err
-		},
+		kind: "attempt", renewal: renewal, shared: runRenewals,
+		renew:   func(ctx context.Context, e *endpoint) (leaseResponse, error) { return e.api.RenewRun(ctx, renewal) },
 		release: func(context.Context) error { return nil }, // FinishRun releases the lock
 	}
-	claim, err := c.confirm(ctx, "the attempt of "+s.what, c.schedules.renewals.add(renewal, g))
+	claim, err := c.confirm(ctx, "the attempt of "+s.what, g)
 	held := Held{Name: granted.Lock, Token: granted.Token, claim: claim}
 	return &grantedAttempt{Run{Time: granted.Run.Time.AsTime(), Attempt: int(granted.Run.Attempt), Held: held}, err}
 }
@@ -288,8 +286,7 @@ func (s *schedule) confirm(ctx context.Context, granted *pb.AcquireRunResponse, 
 // attempt runs the job if the attempt's lease was confirmed, and reports the outcome to a node. It reports nothing if
 // the attempt has lost its lock, or if an interrupted job still runs.
 func (s *schedule) attempt(ctx context.Context, granted *grantedAttempt) {
-	c, run, err := s.client, granted.run, granted.err
-	defer c.schedules.renewals.remove()
+	run, err := granted.run, granted.err
 	logger := s.logger.With("due", run.Time, "attempt", run.Attempt)
 	outcome := OutcomeInterrupted
 	if err == nil {

@@ -7,8 +7,7 @@ import (
 )
 
 const (
-	// Up to this number of schedules, each waits for its next time with a request of its own, and up to this number of
-	// running attempts, each renews its lease with a request of its own. Beyond it they share requests.
+	// Up to this number of schedules, each waits for its next time with a request of its own. Beyond it they share requests.
 	maxRunsAlone = 16
 	// Maximum schedules in one AwaitRuns, and attempts in one RenewRuns.
 	maxSharedRuns = 250
@@ -18,6 +17,10 @@ const (
 	maxRunCalls = 32
 	// Time between the starts of two attempts while the renewals of running attempts are slow.
 	slowStartInterval = 250 * time.Millisecond
+	// A RenewRuns that takes at least this long is slow. That is half of the interval between two renewals.
+	slowRunRenewalTime = 500 * time.Millisecond
+	// Time for which the renewals count as slow after a slow one. Each running attempt is renewed again within it.
+	slowRunRenewalsFor = 2 * time.Second
 )
 
 // scheduleSet holds the running schedules of a client, with the requests that they share, and the limits on concurrent
@@ -26,19 +29,19 @@ const (
 type scheduleSet struct {
 	route            *runServiceRoute
 	waits            runWaits
-	renewals         *runRenewals
 	starts, finishes callLimit
 
 	mu              sync.Mutex
 	byName          map[string]map[*schedule]context.Context
 	count           int
+	slowUntil       time.Time
 	nextSlowStartAt time.Time
 }
 
 func newScheduleSet(c *Client) *scheduleSet {
 	route := newRunServiceRoute(c)
 	return &scheduleSet{
-		route: route, renewals: newRunRenewals(route),
+		route:  route,
 		waits:  runWaits{route: route, logger: c.logger, unsent: map[*runWaiter]bool{}},
 		starts: make(callLimit, maxRunCalls), finishes: make(callLimit, maxRunCalls),
 		byName: map[string]map[*schedule]context.Context{},
@@ -88,11 +91,28 @@ func (set *scheduleSet) enterStart(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
-	if hasEnded(ctx) || (set.renewals.isSlow() && !sleep(ctx, set.slowStartDelay())) {
+	if hasEnded(ctx) || (set.hasSlowRenewals() && !sleep(ctx, set.slowStartDelay())) {
 		set.starts.leave()
 		return false
 	}
 	return true
+}
+
+// measureRenewal notes the end of a RenewRuns, also of a failed one.
+func (set *scheduleSet) measureRenewal(sentAt time.Time) {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	if time.Since(sentAt) >= slowRunRenewalTime {
+		set.slowUntil = time.Now().Add(slowRunRenewalsFor)
+	}
+}
+
+// hasSlowRenewals reports whether a RenewRuns was slow recently. The client then starts fewer attempts, since each further
+// attempt needs renewals too, and all leases could expire.
+func (set *scheduleSet) hasSlowRenewals() bool {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return time.Now().Before(set.slowUntil)
 }
 
 func (set *scheduleSet) slowStartDelay() time.Duration {

@@ -105,11 +105,10 @@ func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOpti
 		owner := response.GetOwner()
 		renewal := &pb.AcquireSemaphoreRequest{Name: s.name, Limit: limit, Owner: owner, Hold: hold, Wait: durationpb.New(0)}
 		return grant{
-			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt, isAcquired: true,
-			joinGroup: c.claimGroups.joinFuncOf(claimRenewal{permit: renewal}),
-			renew: func(ctx context.Context) (time.Duration, error) {
-				response, err := call(ctx, c, c.renewalPolicy(what), api.AcquireSemaphore, renewal)
-				return response.GetLease().AsDuration(), err
+			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			kind: "permit", renewal: renewal, shared: c.claimRenewals,
+			renew: func(ctx context.Context, e *endpoint) (leaseResponse, error) {
+				return e.api.AcquireSemaphore(ctx, renewal)
 			},
 			release: func(ctx context.Context) error {
 				_, err := call(ctx, c, holding, api.ReleaseSemaphore, &pb.ReleaseSemaphoreRequest{Name: s.name, Owner: owner, Hold: &hold})

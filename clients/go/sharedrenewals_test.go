@@ -143,3 +143,27 @@ func TestManyLocksShareTheirRenewalsUntilClose(t *testing.T) {
 		expect(t, len(node.seen("AcquireLock"))+len(node.seen("BatchClaims")) < count, true)
 	})
 }
+
+func TestOwnRenewalsAndTheReleaseGetTheTokenOfTheAcquisition(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		var callsWithoutToken atomic.Int32
+		config := node.config()
+		config.Addresses = []string{scriptedURL}
+		config.TokenFunc = func(ctx context.Context) (string, error) {
+			token, hasToken := ctx.Value(tokenOfContext{}).(string)
+			if !hasToken {
+				callsWithoutToken.Add(1)
+			}
+			return token, nil
+		}
+		client := must(hedgerow.Connect(config))
+		defer client.Close()
+		ctx, cancel := context.WithCancel(withTestToken(t.Context(), "tenant"))
+		lock := must(client.Lock(ctx, "a"))
+		cancel() // it limits only the wait
+		pass(2 * scriptedLease)
+		expect(t, lock.Err(), nil)
+		lock.Release()
+		expect(t, []int{len(node.seen("ReleaseLock")), int(callsWithoutToken.Load())}, []int{1, 0})
+	})
+}

@@ -9,7 +9,8 @@ import (
 
 func TestLeaseThatEndsDuringSuspendWakesBlockedWork(t *testing.T) {
 	t.Parallel()
-	held, err := (&Client{logger: slog.New(slog.DiscardHandler)}).confirm(t.Context(), "lock", grant{
+	client := &Client{logger: slog.New(slog.DiscardHandler), renewer: renewer{kinds: map[string]*claimKind{}}}
+	held, err := client.confirm(t.Context(), "lock", grant{
 		lease: time.Hour, sentAt: time.Now(), release: func(context.Context) error { return nil },
 	})
 	if err != nil {
@@ -18,9 +19,11 @@ func TestLeaseThatEndsDuringSuspendWakesBlockedWork(t *testing.T) {
 	defer held.release()
 	done := held.context().Done()
 	time.Sleep(100 * time.Millisecond) // the claim sets its timer
+	client.renewer.mu.Lock()
 	held.mu.Lock()
 	held.deadline = time.Now() // as after a suspend: the deadline has passed, and no timer is due
 	held.mu.Unlock()
+	client.renewer.mu.Unlock()
 	select {
 	case <-done:
 	case <-time.After(time.Minute):

@@ -128,6 +128,7 @@ func (g *renewalGroup) renew(first *claim, now time.Time) {
 	g.retryAt = now.Add(pause)
 	if len(g.open) > 0 {
 		request.weight = (len(g.members) + claimsPerWeight - 1) / claimsPerWeight
+		request.timeout = first.leaseOver(4) // so a duplicate that a frozen node has got soon makes way for another
 	}
 	if len(g.open) >= maxOpenRenewals || c.renewer.duplicateWeight+request.weight > maxDuplicateWeight {
 		return
@@ -192,7 +193,7 @@ func (g *renewalGroup) apply(request *renewalRequest, outcomes []renewalOutcome,
 		switch {
 		case cl.ctx.Err() != nil:
 			r.removeLocked(cl)
-		case g.kind.sharedRenewalsOf(cl, now) != g.shared:
+		case (isRenewed || outcomes[position].err == errRenewAlone) && g.kind.sharedRenewalsOf(cl, now) != g.shared:
 			g.remove(cl)
 			g.kind.groupFor(cl, now).add(cl)
 		case !isRenewed:

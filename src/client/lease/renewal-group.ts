@@ -135,7 +135,8 @@ export class RenewalGroup {
   async #send(request: RenewalRequest, first: ClaimLease): Promise<void> {
     const { url, sentAt } = request;
     const leases = [...this.members.keys()];
-    const call = { onlyAt: url, timeoutMs: first.shareMs(1 / 2) };
+    // A duplicate ends sooner, so one that a frozen node has got soon makes way for another.
+    const call = { onlyAt: url, timeoutMs: first.shareMs(request.weight > 0 ? 1 / 4 : 1 / 2) };
     const sent = this.shared?.send(leases.map(itemOf), call) ?? first.renewAlone(call);
     const result = await sent.catch(HedgerowError.from);
     const [now, wasOpen] = [this.renewer.clock.now(), this.#open.has(request)];
@@ -144,7 +145,8 @@ export class RenewalGroup {
     for (const [position, lease] of leases.entries()) {
       if (!this.members.has(lease)) continue;
       lease.apply(Array.isArray(result) ? (result[position] ?? "alone") : result, sentAt, now);
-      if (this.kind.shares(lease, now) !== (this.shared !== undefined)) this.remove(lease);
+      const needsOtherGroup = this.kind.shares(lease, now) !== (this.shared !== undefined);
+      if (needsOtherGroup && lease.failure === null) this.remove(lease);
       if (lease.renewedAt >= sentAt) hasRenewed = true;
       else hasFailed ||= this.members.has(lease);
     }

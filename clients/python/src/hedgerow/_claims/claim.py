@@ -134,14 +134,10 @@ class Claim:
         if self._has_seen_expiry:  # another thread may have seen the old deadline pass
             self.expire()
 
-    def fail_renewal(self, error: HedgerowError | None) -> None:
-        """None: a shared request has left the claim to its own call."""
-        if error is None:
-            self.needs_own_call = True
-        elif error.code == "claim_lost":
+    def fail_renewal(self, error: HedgerowError) -> None:
+        if error.code == "claim_lost":
             self.lose(error._why or error.message)
-        else:
-            self._expiry_reason = f"{_NOT_RENEWED}: {error.message}"
+        self._expiry_reason = f"{_NOT_RENEWED}: {error.message}"
 
     def track_own_call(self, call: asyncio.Task[None]) -> None:
         self._own_calls.add(call)

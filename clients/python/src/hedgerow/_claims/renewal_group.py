@@ -111,7 +111,8 @@ class RenewalGroup:
             first.track_own_call(task)
 
     async def _send(self, request: _Request, first: Claim) -> None:
-        claims, timeout = list(self.members), share_of_lease(first.lease, 1 / 2)
+        # A duplicate ends sooner, so one that a frozen node has got soon makes way for another.
+        claims, timeout = list(self.members), share_of_lease(first.lease, 1 / 4 if request.weight else 1 / 2)
         if not claims:  # they were released before this task began
             return
         result: RenewalResult | None
@@ -153,14 +154,16 @@ class RenewalGroup:
         for position, claim in enumerate(claims):
             if claim not in members:
                 continue
-            if position in unrenewed:
-                claim.fail_renewal(unrenewed[position])
-            else:
+            if position not in unrenewed:
                 claim.extend(deadline, renew_at, lease, time)
+            elif (error := unrenewed[position]) is not None:
+                claim.fail_renewal(error)
+                has_failed |= claim in members
+                continue
+            else:
+                claim.needs_own_call = True
             if (may_share and not claim.needs_own_call) != is_shared and claim in members:
                 self._renewer.regroup(claim)
-            elif position in unrenewed and claim in members:
-                has_failed = True
         return has_failed
 
     def _close(self, *requests: _Request) -> None:

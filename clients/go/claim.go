@@ -55,7 +55,7 @@ type claim struct {
 	hasWork atomic.Bool
 	// Closes when the lease is first known to be valid.
 	confirmed chan struct{}
-	// The claim's own renewals in progress, and their context. It has the values of the acquisition's, for Config.TokenFunc.
+	// The claim's own renewals in progress, and their context.
 	ownCalls   sync.WaitGroup
 	callCtx    context.Context
 	abortCalls context.CancelFunc
@@ -85,7 +85,7 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 	cl := &claim{client: c, what: what, grant: g, confirmed: make(chan struct{}), ended: make(chan struct{}), lease: g.lease}
 	cl.ctx, cl.cancel = context.WithCancelCause(context.Background())
 	cl.workCtx, cl.interrupt = context.WithCancelCause(cl.ctx)
-	cl.callCtx, cl.abortCalls = context.WithCancel(context.WithoutCancel(ctx))
+	cl.callCtx, cl.abortCalls = context.WithCancel(context.Background())
 	now := time.Now()
 	cl.deadline, cl.needsOwnCall = now.Add(g.lease), true
 	// After a longer wait the lease is uncertain, and a renewal must confirm it.
@@ -162,7 +162,7 @@ func (cl *claim) end(reason error) {
 		abort := time.AfterFunc(cl.leaseOver(4), cl.abortCalls)
 		cl.ownCalls.Wait()
 		abort.Stop()
-		cl.client.releaseGrant(cl.callCtx, cl.what, cl.grant, wasHeld)
+		cl.client.releaseGrant(cl.what, cl.grant, wasHeld)
 	})
 }
 
@@ -177,13 +177,13 @@ func (cl *claim) endOnce(end func()) {
 	end()
 }
 
-// releaseGrant releases a grant at a node, with the values of ctx. It only logs a failure, and only if the grant was still held.
-func (c *Client) releaseGrant(ctx context.Context, what string, g grant, isHeld bool) {
+// releaseGrant releases a grant at a node. It only logs a failure, and only if the grant was still held.
+func (c *Client) releaseGrant(what string, g grant, isHeld bool) {
 	timeout := lostReleaseTimeout
 	if isHeld {
 		timeout = releaseTimeout
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	if err := g.release(ctx); err != nil && isHeld {
 		c.logger.Warn(what+" was not released: it is free when its lease expires", "error", err)

@@ -35,8 +35,8 @@ type Config struct {
 	Addresses []string
 	// A token that the nodes' --client-token-file lists.
 	Token string
-	// Returns the token for each attempt of a call, from the call's context. A renewal that many locks, permits or jobs
-	// share has an empty context. Excludes Token.
+	// Returns the token for each attempt of a call, from the call's context. Renewals and releases of locks, permits and
+	// jobs have an empty context. Excludes Token.
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config

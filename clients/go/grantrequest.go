@@ -72,7 +72,7 @@ func (r *grantRequest) run(send sendRequest) {
 	case <-r.abandoned:
 		if err == nil {
 			const isHeld = true // a grant that has just arrived
-			r.client.releaseGrant(r.ctx, r.what, granted, isHeld)
+			r.client.releaseGrant(r.what, granted, isHeld)
 		}
 	}
 }

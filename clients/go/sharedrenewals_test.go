@@ -144,15 +144,15 @@ func TestManyLocksShareTheirRenewalsUntilClose(t *testing.T) {
 	})
 }
 
-func TestOwnRenewalsAndTheReleaseGetTheTokenOfTheAcquisition(t *testing.T) {
+func TestRenewalsAndTheReleaseHaveNoValuesOfTheAcquisition(t *testing.T) {
 	simulate(t, func(t *testing.T, node *scriptedNode) {
-		var callsWithoutToken atomic.Int32
+		var callsWithToken atomic.Int32
 		config := node.config()
 		config.Addresses = []string{scriptedURL}
 		config.TokenFunc = func(ctx context.Context) (string, error) {
 			token, hasToken := ctx.Value(tokenOfContext{}).(string)
-			if !hasToken {
-				callsWithoutToken.Add(1)
+			if hasToken {
+				callsWithToken.Add(1)
 			}
 			return token, nil
 		}
@@ -164,6 +164,6 @@ func TestOwnRenewalsAndTheReleaseGetTheTokenOfTheAcquisition(t *testing.T) {
 		pass(2 * scriptedLease)
 		expect(t, lock.Err(), nil)
 		lock.Release()
-		expect(t, []int{len(node.seen("ReleaseLock")), int(callsWithoutToken.Load())}, []int{1, 0})
+		expect(t, []int{len(node.seen("ReleaseLock")), int(callsWithToken.Load())}, []int{1, 1})
 	})
 }

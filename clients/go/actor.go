@@ -55,9 +55,9 @@ type ActorHandlers[T any] struct {
 	AlarmTimeout time.Duration
 	// Named alarms, each with its own time, handler and retries. They work without OnAlarm.
 	Alarms Alarms[T]
-	// Maximum alarms of this prefix that run at once in this process, from 1 to 192. Default: 192. The limit may be
-	// exceeded to avoid a deadlock: if an alarm's handler calls another key, that key's due alarm must run before the
-	// call.
+	// Maximum alarms and queued calls of this prefix that run at once in this process, from 1 to 192. Default: 192 of
+	// each. The limit may be exceeded to avoid a deadlock: if an alarm's handler calls another key, that key's due alarm
+	// must run before the call.
 	MaxConcurrentAlarms int
 }
 

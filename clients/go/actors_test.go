@@ -184,7 +184,6 @@ func TestAttachRefusesInvalidActorsWithoutANode(t *testing.T) {
 		"Actors[0].Version is 1000000000: give 1":  with(func(h *handlers) { h.Version = 1e9 }),
 		"Actors[0].Version is -1":                  with(func(h *handlers) { h.Version = -1 }),
 		"Actors[0].AlarmTimeout has no effect":     with(func(h *handlers) { h.AlarmTimeout = 1 }),
-		"Actors[0].MaxConcurrentAlarms has no":     with(func(h *handlers) { h.MaxConcurrentAlarms = 1 }),
 		"Actors[0] has no Methods":                 withMethods(),
 		"Actors[0].Methods[0] has no name":         withMethods(hedgerow.MethodHandler[show]{}),
 		`has two methods "sell"`:                   withMethods(sell.Handle((*show).sell), sell.Handle((*show).sell)),

@@ -65,9 +65,9 @@ type KeyState[T any] struct {
 	AlarmTimeout time.Duration
 	// Named alarms, each with its own time, handler and retries. They work without OnAlarm.
 	Alarms Alarms[T]
-	// Maximum alarms of this prefix that run at once in this process, from 1 to 192. Default: 192. The limit may be
-	// exceeded to avoid a deadlock: if an alarm's handler calls another key, that key's due alarm must run before the
-	// call.
+	// Maximum alarms and queued calls of this prefix that run at once in this process, from 1 to 192. Default: 192 of
+	// each. The limit may be exceeded to avoid a deadlock: if an alarm's handler calls another key, that key's due alarm
+	// must run before the call.
 	MaxConcurrentAlarms int
 	// Version of T, from 1 to 999,999,999. Default: 1. Raise it when you rename or convert a field. If a state was
 	// stored with a higher version, the step fails before its handler is called. For a Version above 1, all nodes need
@@ -106,8 +106,6 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 		return nil, usageError("%s.AlarmTimeout has no effect without OnAlarm: add one, or drop it", what)
 	case k.AlarmTimeout < 0 || k.AlarmTimeout > maxAlarmTimeout:
 		return nil, usageError("%s.AlarmTimeout is %v: give a positive time of at most 24 days", what, k.AlarmTimeout)
-	case k.OnAlarm == nil && len(k.Alarms) == 0 && k.MaxConcurrentAlarms != 0:
-		return nil, usageError("%s.MaxConcurrentAlarms has no effect without OnAlarm or Alarms: add one, or drop it", what)
 	case k.MaxConcurrentAlarms < 0 || k.MaxConcurrentAlarms > maxConcurrentAlarms:
 		return nil, usageError("%s.MaxConcurrentAlarms is %d: give 1 to %d", what, k.MaxConcurrentAlarms, maxConcurrentAlarms)
 	}

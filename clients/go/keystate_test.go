@@ -117,7 +117,6 @@ func TestAttachRefusesAnInvalidKeyStateWithoutANode(t *testing.T) {
 		" is nil":                             nil,
 		" has no OnMessage":                   hedgerow.KeyState[Game]{OnAlarm: nextTurn},
 		".AlarmTimeout has no effect":         hedgerow.KeyState[Game]{OnMessage: move, AlarmTimeout: time.Second},
-		".MaxConcurrentAlarms has no effect":  hedgerow.KeyState[Game]{OnMessage: move, MaxConcurrentAlarms: 1},
 		".MaxConcurrentAlarms is 193":         hedgerow.KeyState[Game]{OnMessage: move, OnAlarm: nextTurn, MaxConcurrentAlarms: 193},
 		".AlarmTimeout is -1s":                hedgerow.KeyState[Game]{OnMessage: move, OnAlarm: nextTurn, AlarmTimeout: -time.Second},
 		".AlarmTimeout is 600h":               hedgerow.KeyState[Game]{OnMessage: move, OnAlarm: nextTurn, AlarmTimeout: 600 * time.Hour},

@@ -101,7 +101,7 @@ export const SERVE_FLAGS = {
     },
     alarmLimit: {
       ...values.alarmLimits,
-      help: "how many alarms of a prefix the service at --on-key runs at once, as in games/=8; one more may run if another alarm's call waits for it; default: 192",
+      help: "how many alarms and queued calls of a prefix the service at --on-key runs at once, as in games/=8; one more may run if another alarm's call waits for it; default: 192 of each",
     },
     namedAlarm: {
       ...namedAlarms,

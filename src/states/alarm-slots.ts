@@ -1,7 +1,4 @@
-// A slot is a permit for one attempt, which is one try to run an alarm's handler. The service is the user's program,
-// which runs a limited number of handlers at once. A prefix is a key prefix such as `games/`, whose keys share their
-// handlers and a limit of slots. Queued calls (see inbox/) take slots too, as if they were the alarms of a further
-// prefix.
+// Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
 import type { StepRunner } from "../api/step-runner.ts";
 import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import type { OwnTurn } from "../owners/key-messages.ts";
@@ -31,6 +28,14 @@ const BLOCKED_MS = 1_000;
  * The node tries again when the leader next reports the alarm as due, or a message for the key arrives.
  */
 const MAX_WAIT_MS = 5_000;
+
+/** No state prefix begins with this text, since keys that begin with `__` are reserved. */
+const QUEUED = "__queued/";
+
+/** Returns the name under which a prefix's queued calls take slots. */
+export function queuedShareOf(prefix: string): string {
+  return QUEUED + prefix;
+}
 
 export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarmDepth">;
 
@@ -77,16 +82,27 @@ export class AlarmSlots {
   hasFreeSlot(prefix: string, isRetry = false): boolean {
     const held = this.#heldByPrefix.get(prefix) ?? 0;
     const free = this.#sharedLimit(held === 0) - this.#held;
-    const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
+    const limit = this.#limitOf(prefix);
     if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
     if (!isRetry) return true;
     // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
-    const capacity = Math.min(
-      limit,
-      Math.ceil(((held + free) * HELD_PER_FREE) / (HELD_PER_FREE + 1)),
-    );
+    const capacity = Math.min(limit, partOf(held + free));
     const retries = this.#retriesByPrefix.get(prefix) ?? 0;
     return retries < Math.max(1, Math.floor(RETRY_SHARE * capacity));
+  }
+
+  /** Maximum slots of a prefix's alarms, or of its queued calls, while nothing else holds one. */
+  capacityOf(prefix: string): number {
+    const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
+    return Math.max(1, Math.min(limit, partOf(this.#sharedLimit(false))));
+  }
+
+  /** A limit that the user has set covers the prefix's alarms and queued calls together, so each gets what the other leaves. */
+  #limitOf(share: string): number {
+    const prefix = share.startsWith(QUEUED) ? share.slice(QUEUED.length) : share;
+    const limit = this.runner.maxConcurrentAlarms?.(prefix);
+    if (limit === undefined) return MAX_CONCURRENT_ALARMS;
+    return limit - (this.#heldByPrefix.get(share === prefix ? queuedShareOf(prefix) : prefix) ?? 0);
   }
 
   /** The limit of all prefixes together. It is higher for a prefix's first slot, so a hung prefix cannot stop another. */
@@ -170,6 +186,11 @@ export class AlarmSlots {
     if (isRetry) addTo(this.#retriesByPrefix, prefix, change);
     this.#held += change;
   }
+}
+
+/** Returns how many of these slots one prefix may hold. */
+function partOf(slots: number): number {
+  return Math.ceil((slots * HELD_PER_FREE) / (HELD_PER_FREE + 1));
 }
 
 function addTo(counts: Map<string, number>, prefix: string, change: number): void {

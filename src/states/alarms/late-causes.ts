@@ -11,7 +11,7 @@ export const LATE_CAUSES = {
     "they have names, and their owner has a release before 0.8.0: update that node",
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",
-  busy: "their owner runs its maximum of alarm handlers: make them faster, raise the limit, or add nodes",
+  busy: "their owner runs its maximum of alarm handlers: make them faster or add nodes, and raise a lowered limit only if your database has the connections",
   waiting:
     "their owner waits for the key's turn, its service or the database: look for a slow handler",
   stuck: "a handler of their key has not ended: end it at its signal, or restart its process",

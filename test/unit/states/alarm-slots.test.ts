@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { StepRunner } from "../../../src/api/step-runner.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { AlarmSlots, type SlotTurn } from "../../../src/states/alarm-slots.ts";
+import { AlarmSlots, queuedShareOf, type SlotTurn } from "../../../src/states/alarm-slots.ts";
 
 const SEVERAL = () => ["a/", "b/"];
 
@@ -79,3 +79,20 @@ test("with a single slot, waiting first attempts and older retries take turns", 
   await Promise.all(waits);
   expect(order).toEqual(["first 1", "retry 1", "first 2", "retry 2"]);
 });
+
+test.each([
+  [5, 3, 2],
+  [undefined, 3, 190],
+])(
+  "with a limit of %p and %d running alarms, %d queued calls of their prefix run",
+  (limit, alarms, calls) => {
+    const runner = {
+      maxConcurrentAlarms: (prefix) => (prefix === "a/" ? limit : undefined),
+    } as StepRunner;
+    const slots = new AlarmSlots(systemRuntime().clock, runner, SEVERAL);
+    const take = (share: string, length: number) =>
+      Array.from({ length }, () => slots.tryTake(share)).filter(Boolean).length;
+    expect([take("a/", alarms), take(queuedShareOf("a/"), 300)]).toEqual([alarms, calls]);
+    expect(take("a/", 1)).toBe(limit === undefined ? 1 : 0);
+  },
+);

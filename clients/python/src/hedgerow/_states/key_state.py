@@ -47,7 +47,8 @@ class KeyState(Generic[State, Event]):
         on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
         alarms: Further alarms, each with its own time and attempts: functions with `@hedgerow.alarm`.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
-        max_concurrent_alarms: Maximum alarms that run at once in this process, up to the default of 192.
+        max_concurrent_alarms: Maximum alarms and queued calls that run at once in this process, up to 192.
+            By default 192 of each may run.
             If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
         version: Version of the state's type. Raise it when you rename or remove a field. A handler never gets a state
             of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
@@ -103,7 +104,7 @@ class KeyState(Generic[State, Event]):
                 raise TypeError(f"{problem}: use async def for both or none")
         if on_alarm is None and alarm_timeout is not None:
             raise ValueError("alarm_timeout has no effect without on_alarm: add that handler, or remove the timeout")
-        _check_alarm_limit(max_concurrent_alarms, on_alarm is not None or bool(self._alarms))
+        _check_alarm_limit(max_concurrent_alarms)
         self._max_concurrent_alarms = max_concurrent_alarms
         self._on_message = on_message
         self._on_alarm = on_alarm
@@ -113,11 +114,9 @@ class KeyState(Generic[State, Event]):
         self._json = StateJson(state_type, StateVersions(version, migrate))
 
 
-def _check_alarm_limit(limit: int | None, has_alarms: bool) -> None:
+def _check_alarm_limit(limit: int | None) -> None:
     if limit is None:
         return
     check_type(int, max_concurrent_alarms=limit)
-    if not has_alarms:
-        raise ValueError("max_concurrent_alarms has no effect without on_alarm: add that handler, or remove the limit")
     if not 1 <= limit <= _MAX_CONCURRENT_ALARMS:
         raise ValueError(f"max_concurrent_alarms is {limit}: pass 1 to {_MAX_CONCURRENT_ALARMS}")

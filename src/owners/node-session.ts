@@ -43,12 +43,21 @@ export class NodeSession {
   #losses = 0;
   /** Error of the last renewal; null after a success. */
   #failure: string | null = null;
+  #outageAt = -Infinity;
 
   constructor(private readonly options: NodeSessionOptions) {}
 
   /** Number of times that the node lost its shards, since its session ended or was renewed too late. */
   get losses(): number {
     return this.#losses;
+  }
+
+  /**
+   * When this node last found the database down: two renewals in a row failed, or the lease ended while the process
+   * was running. A blocked event loop causes neither, since it fails at most one renewal, and makes timers late.
+   */
+  get outageAt(): number {
+    return this.#outageAt;
   }
 
   /** The reason why this node has no valid session, if that is the database; else null. */
@@ -120,6 +129,7 @@ export class NodeSession {
     } catch (error) {
       if (this.#stopped) return; // `close` reports a store that fails
       if (HedgerowError.is(error, "wrong_cluster")) return onFatal(error);
+      if (this.#failure !== null) this.#outageAt = runtime.clock.now();
       this.#failure = messageOf(error);
       const level = isUnanswered(HedgerowError.from(error).code) ? "debug" : "warn";
       logger[level]("cannot renew the session", { error: this.#failure });
@@ -158,8 +168,15 @@ export class NodeSession {
     ownership.renewed(sentAt, sessions, clock.now());
     this.#expiry?.cancel();
     const leftMs = ownership.deadline - clock.now();
-    if (leftMs < Infinity) this.#expiry = clock.schedule(leftMs, () => this.expire());
+    if (leftMs < Infinity) this.#expiry = clock.schedule(leftMs, () => this.#onDeadline());
     return { sessions, info: written, sentAt };
+  }
+
+  #onDeadline(): void {
+    const { runtime, ownership, timing } = this.options;
+    const now = runtime.clock.now();
+    if (Math.abs(now - ownership.deadline) < timing.retryMs) this.#outageAt = now;
+    this.expire();
   }
 
   #lose(shards: readonly number[]): void {

@@ -188,6 +188,11 @@ export class ShardHolder {
     }
   }
 
+  /** See `NodeSession.outageAt`. */
+  get outageAt(): number {
+    return this.#session.outageAt;
+  }
+
   /** The error for the call `what` while the database keeps this node from holding shards; else null. */
   storeError(what: string, retryDelayMs = 0): HedgerowError | null {
     const { storeProblem } = this.#session;

@@ -58,3 +58,8 @@ export function pauseAfter(policy: RetryPolicy, attempt: number, random: number)
     policy.firstPauseMs * 2 ** (attempt - 1) * (1 + random / 2),
   );
 }
+
+/** Returns the maximum milliseconds from the start of the attempt with this number to the retry that is stored with it. */
+export function maxCrashPauseMs(attempt: number): number {
+  return pauseAfter(PLAIN_RETRIES, Math.max(1, attempt), 1);
+}

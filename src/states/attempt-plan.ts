@@ -1,8 +1,15 @@
 // Decides by a key's stored alarms whether an attempt runs, which is one try to run an alarm's handler. An attempt
 // counts if it uses up one of the tries that the alarm's retry policy allows. Nothing here waits or writes.
 import type { StepRunner } from "../api/step-runner.ts";
-import { isExhausted, MAX_UNENDED, PLAIN_RETRIES, type RetryPolicy } from "./alarm-retries.ts";
+import {
+  isExhausted,
+  MAX_UNENDED,
+  maxCrashPauseMs,
+  PLAIN_RETRIES,
+  type RetryPolicy,
+} from "./alarm-retries.ts";
 import { alarmOf, PLAIN_ALARM, pendingAlarmsOf } from "./key-alarms.ts";
+import type { Outages } from "./outages.ts";
 import type { StateVersions } from "./state-versions.ts";
 import type { StoredAlarm } from "./stored-alarm.ts";
 import type { StoredKey } from "./stored-keys.ts";
@@ -34,7 +41,7 @@ export type NoAttempt =
 
 export interface DueAlarm {
   readonly name: string;
-  /** The alarm as it is stored now. */
+  /** The alarm as it is stored now, without an attempt that an outage has interrupted. */
   readonly before: StoredAlarm;
 }
 
@@ -62,6 +69,7 @@ export type AttemptPlan =
 interface Planner {
   readonly runner: StepRunner;
   readonly versions: StateVersions;
+  readonly outages: Outages;
   /** This node's address. */
   readonly self: string;
 }
@@ -79,7 +87,16 @@ export function planAttempt(
   if (before?.at === undefined) return { kind: "no_alarm" };
   if (before.at > now && !cue.force)
     return { kind: "not_due", dueInMs: Math.ceil(before.at - now) };
-  return planDueAlarm(planner, cue, key, stored, { name, before });
+  const { at, attempts = 0, unended = 0, ...rest } = before;
+  const isExcused =
+    unended > 0 && planner.outages.haveInterrupted(key, now - at + maxCrashPauseMs(attempts));
+  const excused = {
+    ...rest,
+    at,
+    ...(attempts > 1 && { attempts: attempts - 1 }),
+    ...(unended > 1 && { unended: unended - 1 }),
+  };
+  return planDueAlarm(planner, cue, key, stored, { name, before: isExcused ? excused : before });
 }
 
 function planDueAlarm(

@@ -12,6 +12,7 @@ import {
 } from "../portable/abandoned-handlers.ts";
 import { anySignal, onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
+import type { Outages } from "./outages.ts";
 import type { StateVersions } from "./state-versions.ts";
 import { isRelayed, keyMovedError, unendedMessageOf } from "./step-errors.ts";
 import { runInSpan, type TracedRunner } from "./step-spans.ts";
@@ -27,6 +28,7 @@ export interface AttemptRunnerOptions extends AbandonedHandlersOptions, TracedRu
   /** This node's address. */
   readonly self: string;
   readonly versions: StateVersions;
+  readonly outages: Outages;
 }
 
 /** An attempt that may run. */
@@ -54,7 +56,7 @@ export type AttemptEnd<Change> =
    * attempt.
    */
   | { readonly kind: "unended" | "lost"; readonly error: string }
-  /** No handler has got the attempt, or a planned move or stop has ended it. */
+  /** No handler has got the attempt, or a planned move, a stop or an outage of the database has ended it. */
   | { readonly kind: "uncounted"; readonly error: HedgerowError };
 
 export interface EndedAttempt<Change> {
@@ -87,7 +89,7 @@ export class AttemptRunner {
     requestOf: (now: number) => StepRequest,
     changeOf: (outcome: StepOutcome, now: number) => Change,
   ): Promise<EndedAttempt<Change>> {
-    const { runtime, shutdown, runner, versions, self } = this.options;
+    const { runtime, shutdown, runner, versions, outages, self } = this.options;
     const { handler } = KINDS[this.kind];
     const { owned } = turn;
     const { key } = owned;
@@ -96,6 +98,7 @@ export class AttemptRunner {
       slot[Symbol.dispose]();
       return { end: { kind: "uncounted", error: keyMovedError(key) } };
     }
+    const startedAt = runtime.clock.now();
     using operation = new Operation(runtime.clock, handler, {}, timeoutMs, shutdown);
     const { signal, leave } = anySignal(operation.signal, owned.signal);
     // Stop waiting for the handler only at a planned move or stop. After any other loss of the key, the handler's end
@@ -116,7 +119,9 @@ export class AttemptRunner {
       versions.checkNewState(prefix, key, outcome.state);
       return { end: { kind: "returned", change } };
     } catch (thrown) {
-      const end = attemptEndOf(thrown, turn, operation, this.kind);
+      let end = attemptEndOf(thrown, turn, operation, this.kind);
+      if (end.kind === "lost" && outages.haveInterrupted(key, runtime.clock.now() - startedAt))
+        end = { kind: "uncounted", error: keyMovedError(key) };
       if (!operation.signal.aborted) return { end };
       const ended = this.#abandoned.track(work, { handler, key }, turn.markStuck);
       return { end, wasRefused: ended.then(() => work).then(() => false, isUncalled) };

@@ -347,3 +347,21 @@ test("a crash does not decide against a slow third attempt once a message has ru
   story.pass(20_000);
   expect([story.handlers.attempts, story.game?.rings, story.alarm]).toEqual([[3, 4], 1, null]);
 });
+
+test("three outages of the database during an alarm's handler use none of its attempts", () => {
+  const story = new StepStory({ nodes: 1 });
+  story.handlers.onAlarm = () => story.sleep(2_000);
+  story.send("alarm:0");
+  for (const attempts of [1, 2, 3]) {
+    story.untilAttempts(attempts, 30_000);
+    story.cluster.storeFaults.down = true;
+    story.pass(18_000);
+    story.cluster.storeFaults.down = false;
+  }
+  story.pass(30_000);
+  expect([story.handlers.attempts, story.game?.rings, story.alarm]).toEqual([
+    [1, 1, 1, 1],
+    1,
+    null,
+  ]);
+});

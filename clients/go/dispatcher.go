@@ -141,10 +141,11 @@ type handling struct {
 	turn chan struct{}
 }
 
-// awaitStart returns false if the grant or the sender has gone before the handler may begin, or an alarm has waited too long.
+// awaitStart returns false if the grant or the sender has gone before the handler may begin, or an alarm or a queued
+// call has waited too long.
 func (h handling) awaitStart(ctx context.Context) bool {
 	wait := ctx
-	if h.delivery.Step.GetIsAlarm() {
+	if h.delivery.Step.GetIsAlarm() || h.delivery.Step.GetIsQueued() {
 		var stop context.CancelFunc
 		wait, stop = context.WithTimeout(ctx, max(minAlarmWait, time.Duration(h.delivery.TimeoutMs)*time.Millisecond/10))
 		defer stop()

@@ -14,6 +14,7 @@ export class ProcessStateHandlers {
   readonly #alarmTimeoutsMs = new Map<string, number | null>();
   readonly #versions = new Map<string, number>();
   readonly #alarmLimits = new Map<string, number>();
+  readonly #threadLimits = new Map<string, number>();
   readonly #namedAlarms = new Map<string, AlarmPolicies | undefined>();
 
   /** Throws `invalid_argument`. */
@@ -24,6 +25,7 @@ export class ProcessStateHandlers {
       alarmTimeoutMs,
       version,
       maxConcurrentAlarms = 0,
+      maxThreads = 0,
       namedAlarms,
     } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
@@ -37,6 +39,7 @@ export class ProcessStateHandlers {
         prefix,
         alarmPoliciesOf(`attach: ${name}.named_alarms`, namedAlarms?.handlers ?? []),
       );
+      if (maxThreads > 0) this.#threadLimits.set(prefix, maxThreads);
       if (maxConcurrentAlarms > 0)
         this.#alarmLimits.set(prefix, Math.min(maxConcurrentAlarms, MAX_CONCURRENT_ALARMS));
     }
@@ -60,6 +63,11 @@ export class ProcessStateHandlers {
   /** undefined: the default. */
   maxConcurrentAlarms(prefix: string): number | undefined {
     return this.#alarmLimits.get(prefix);
+  }
+
+  /** undefined: no limit. */
+  maxThreads(prefix: string): number | undefined {
+    return this.#threadLimits.get(prefix);
   }
 
   namedAlarms(prefix: string): AlarmPolicies | undefined {

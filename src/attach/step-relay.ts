@@ -37,6 +37,10 @@ export class StepRelay implements StepRunner {
     return this.grants.activeOwner?.stateHandlers.namedAlarms(prefix);
   }
 
+  maxThreads(prefix: string): number | undefined {
+    return this.grants.activeOwner?.stateHandlers.maxThreads(prefix);
+  }
+
   maxConcurrentAlarms(prefix: string): number | undefined {
     return this.grants.activeOwner?.stateHandlers.maxConcurrentAlarms(prefix);
   }
@@ -50,6 +54,7 @@ export class StepRelay implements StepRunner {
     const step = {
       prefix,
       isAlarm: data === null,
+      ...(request.isQueued === true && { isQueued: true }),
       ...(timeMs !== undefined && { timeMs }),
       ...(state !== null && { state }),
       ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),

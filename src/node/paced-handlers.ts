@@ -33,14 +33,15 @@ export class PacedHandlers {
   }
 
   runStep(
-    { prefix, data }: StepRequest,
+    { prefix, data, isQueued }: StepRequest,
     context: KeyContext,
     handle: () => Promise<StepOutcome>,
   ): StepOutcome | Promise<StepOutcome> {
     if (!this.#pacer.isQueuing) return this.#pacer.run(null, handle);
     const arrivedAt = this.clock.now();
-    return this.#pacer.run(data === null ? prefix : null, () => {
-      if (data === null && hasAlarmWaitedTooLong(this.clock.now() - arrivedAt, context.timeoutMs))
+    const isAttempt = data === null || isQueued === true;
+    return this.#pacer.run(isAttempt ? prefix : null, () => {
+      if (isAttempt && hasAlarmWaitedTooLong(this.clock.now() - arrivedAt, context.timeoutMs))
         throw new RelayError(alarmPostponedError());
       checkWanted(context);
       return handle();
@@ -64,6 +65,7 @@ function checkWanted({ key, heldForMs, signal }: KeyContext): void {
 
 /** The code is that of an attached process's refusal. The attempt does not count. */
 function alarmPostponedError(): HedgerowError {
-  const problem = "the alarm is postponed, since other handlers block the event loop";
+  const problem =
+    "the alarm or queued call is postponed, since other handlers block the event loop";
   return new HedgerowError("overloaded", `${problem}: shorten them, or lower maxConcurrentAlarms`);
 }

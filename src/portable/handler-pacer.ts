@@ -4,10 +4,10 @@ import type { Clock } from "../runtime/runtime.ts";
 const SLICE_MS = 10;
 /** The pause after a longer slice, as a share of the excess. One tick of the loop is too short for a round trip. */
 const PAUSE = { share: 0.1, maxMs: 50 };
-/** The part of its timeout for which an alarm may wait for its handler's start. */
+/** The part of its timeout for which an alarm or a queued call may wait for its handler's start. */
 const ALARM_WAIT = { share: 0.1, minMs: 50 };
 
-/** Whether an alarm must go back to its node. Its handler could otherwise time out because of the handlers before it. */
+/** Whether an alarm or a queued call must go back to its node. Its handler could otherwise time out because of the handlers before it. */
 export function hasAlarmWaitedTooLong(waitedMs: number, timeoutMs: number): boolean {
   return waitedMs > Math.max(ALARM_WAIT.minMs, ALARM_WAIT.share * timeoutMs);
 }
@@ -17,7 +17,7 @@ export function hasAlarmWaitedTooLong(waitedMs: number, timeoutMs: number): bool
  * up to its first `await`, so quick handlers need neither a timer nor a queue.
  */
 export class HandlerPacer {
-  /** The waiting handlers: the alarms of each prefix, and all messages under null. The first queue has the slice. */
+  /** The waiting handlers: the alarms and queued calls of each prefix, and all messages under null. The first queue has the slice. */
   readonly #queues = new Map<string | null, Set<() => void>>();
   #spentMs = 0;
   #isQueuing = false;

@@ -120,18 +120,19 @@ export class Callback {
     kind: Delivery["kind"],
     data: Uint8Array,
     context: Context,
-    step?: Pick<StepRequest, "prefix" | "timeMs">,
+    step?: Pick<StepRequest, "prefix" | "timeMs" | "isQueued">,
   ): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
     const deadline = clock.now() + context.timeoutMs;
     const callers = context.key === undefined ? undefined : currentCallersHeader();
     const depth = context.key === undefined ? 0 : currentDepth();
+    const isAttempt = kind === "alarm" || step?.isQueued === true;
     const queue: RequestKind = {
       prefix: step?.prefix ?? "",
-      depth: kind === "alarm" ? kind : depth,
+      depth: isAttempt ? "alarm" : depth,
     };
     // A waiting message fails shortly before its timeout, so its sender gets the cause.
-    const waitMs = kind === "alarm" ? Infinity : context.timeoutMs;
+    const waitMs = isAttempt ? Infinity : context.timeoutMs;
     using operation = new Operation(clock, "service", { signal: context.signal }, waitMs);
     const problem = () =>
       `${this.#requests.describeWait(queue)}: end the handlers that hang, or raise --callback-concurrency`;
@@ -139,7 +140,7 @@ export class Callback {
     try {
       return await this.#requests.run(queue, operation, data.length, () => {
         // Its handler would be charged for the time in the queue.
-        if (kind === "alarm" && deadline - clock.now() < context.timeoutMs / 2)
+        if (isAttempt && deadline - clock.now() < context.timeoutMs / 2)
           throw new HedgerowError("overloaded", problem());
         hasStarted = true;
         return this.#deliver({ kind, data, context, deadline, callers, stepTimeMs: step?.timeMs });
@@ -147,7 +148,7 @@ export class Callback {
     } catch (error) {
       if (hasStarted) throw error;
       this.#warn(problem());
-      if (kind === "alarm") throw new HedgerowError("overloaded", problem());
+      if (isAttempt) throw new HedgerowError("overloaded", problem());
       const restMs = operation.remainingMs();
       const hasWaited = HedgerowError.is(error, "overloaded") && restMs < waitMs / 2;
       if (!hasWaited) throw error;

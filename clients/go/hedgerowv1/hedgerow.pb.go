@@ -12767,10 +12767,13 @@ type StateHandler struct {
 	AlarmTimeoutMs uint32 `protobuf:"varint,3,opt,name=alarm_timeout_ms,json=alarmTimeoutMs,proto3" json:"alarm_timeout_ms,omitempty"`
 	// Version of the handler's states. Absent or 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
 	Version *uint32 `protobuf:"varint,4,opt,name=version,proto3,oneof" json:"version,omitempty"`
-	// Maximum alarms of the prefix that run at once in the process. Absent or 0: the node's default.
+	// Maximum alarms and queued calls of the prefix that run at once in the process. Absent or 0: the node's default. A
+	// node before 0.11.0 counts only alarms.
 	MaxConcurrentAlarms *uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3,oneof" json:"max_concurrent_alarms,omitempty"`
 	// The handler's named alarms. They do not depend on `handles_alarm`.
-	NamedAlarms   *NamedAlarmHandlers `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
+	NamedAlarms *NamedAlarmHandlers `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
+	// Number of threads for handlers. The node sends no more queued calls of the prefix at once. Absent or 0: no limit.
+	MaxThreads    *uint32 `protobuf:"varint,7,opt,name=max_threads,json=maxThreads,proto3,oneof" json:"max_threads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12845,6 +12848,13 @@ func (x *StateHandler) GetNamedAlarms() *NamedAlarmHandlers {
 		return x.NamedAlarms
 	}
 	return nil
+}
+
+func (x *StateHandler) GetMaxThreads() uint32 {
+	if x != nil && x.MaxThreads != nil {
+		return *x.MaxThreads
+	}
+	return 0
 }
 
 type NamedAlarmHandlers struct {
@@ -13937,7 +13947,10 @@ type StepInput struct {
 	// With `is_alarm`: the name of the alarm, which the handler has declared. Absent: the alarm without a name.
 	AlarmName *string `protobuf:"bytes,6,opt,name=alarm_name,json=alarmName,proto3,oneof" json:"alarm_name,omitempty"`
 	// Present whenever the handler declares named alarms.
-	NamedAlarms   *NamedAlarmTimes `protobuf:"bytes,7,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
+	NamedAlarms *NamedAlarmTimes `protobuf:"bytes,7,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
+	// Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt. A
+	// node before 0.11.0 omits this field.
+	IsQueued      *bool `protobuf:"varint,8,opt,name=is_queued,json=isQueued,proto3,oneof" json:"is_queued,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14019,6 +14032,13 @@ func (x *StepInput) GetNamedAlarms() *NamedAlarmTimes {
 		return x.NamedAlarms
 	}
 	return nil
+}
+
+func (x *StepInput) GetIsQueued() bool {
+	if x != nil && x.IsQueued != nil {
+		return *x.IsQueued
+	}
+	return false
 }
 
 type NamedAlarmTimes struct {
@@ -16796,17 +16816,20 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0fallows_unserved\x18\x03 \x01(\bH\x00R\x0eallowsUnserved\x88\x01\x01B\x12\n" +
 	"\x10_allows_unserved\"F\n" +
 	"\rStateHandlers\x125\n" +
-	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xb7\x02\n" +
+	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xed\x02\n" +
 	"\fStateHandler\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n" +
 	"\rhandles_alarm\x18\x02 \x01(\bR\fhandlesAlarm\x12(\n" +
 	"\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n" +
 	"\aversion\x18\x04 \x01(\rH\x00R\aversion\x88\x01\x01\x127\n" +
 	"\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01\x12B\n" +
-	"\fnamed_alarms\x18\x06 \x01(\v2\x1f.hedgerow.v1.NamedAlarmHandlersR\vnamedAlarmsB\n" +
+	"\fnamed_alarms\x18\x06 \x01(\v2\x1f.hedgerow.v1.NamedAlarmHandlersR\vnamedAlarms\x12$\n" +
+	"\vmax_threads\x18\a \x01(\rH\x02R\n" +
+	"maxThreads\x88\x01\x01B\n" +
 	"\n" +
 	"\b_versionB\x18\n" +
-	"\x16_max_concurrent_alarms\"P\n" +
+	"\x16_max_concurrent_alarmsB\x0e\n" +
+	"\f_max_threads\"P\n" +
 	"\x12NamedAlarmHandlers\x12:\n" +
 	"\bhandlers\x18\x01 \x03(\v2\x1e.hedgerow.v1.NamedAlarmHandlerR\bhandlers\"\x8a\x02\n" +
 	"\x11NamedAlarmHandler\x12\x12\n" +
@@ -16925,7 +16948,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"batchBytes\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xec\x02\n" +
 	"\tStepInput\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n" +
@@ -16935,11 +16958,14 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\atime_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"alarm_name\x18\x06 \x01(\tH\x02R\talarmName\x88\x01\x01\x12?\n" +
-	"\fnamed_alarms\x18\a \x01(\v2\x1c.hedgerow.v1.NamedAlarmTimesR\vnamedAlarmsB\b\n" +
+	"\fnamed_alarms\x18\a \x01(\v2\x1c.hedgerow.v1.NamedAlarmTimesR\vnamedAlarms\x12 \n" +
+	"\tis_queued\x18\b \x01(\bH\x03R\bisQueued\x88\x01\x01B\b\n" +
 	"\x06_stateB\n" +
 	"\n" +
 	"\b_time_msB\r\n" +
-	"\v_alarm_name\"D\n" +
+	"\v_alarm_nameB\f\n" +
+	"\n" +
+	"_is_queued\"D\n" +
 	"\x0fNamedAlarmTimes\x121\n" +
 	"\x05times\x18\x01 \x03(\v2\x1b.hedgerow.v1.NamedAlarmTimeR\x05times\"9\n" +
 	"\x0eNamedAlarmTime\x12\x12\n" +

@@ -125,7 +125,7 @@ export class DeliveryRunner {
     const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
     try {
       const begin = () => inProgramTrace(delivery, handle);
-      const returned = await this.#pacer.run(step?.isAlarm === true ? step.prefix : null, () => {
+      const returned = await this.#pacer.run(isAttempt(step) ? step.prefix : null, () => {
         if (this.#isStopped || !isWanted(open)) return REFUSED;
         return callers === "" ? begin() : this.#running.run(run, begin);
       });
@@ -205,14 +205,17 @@ export class DeliveryRunner {
   }
 }
 
+/** Whether the step is that of an alarm or a queued call, which the node takes back at no cost if it is refused. */
+function isAttempt(step: StepInput | undefined): step is StepInput {
+  return step?.isAlarm === true || step?.isQueued === true;
+}
+
 /** Whether the handler may still begin. A broadcast is handled even if its sender has left. */
 function isWanted({ delivery: { kind, step, stream }, operation }: OpenDelivery): boolean {
   if (kind === DeliveryKind.BROADCAST && stream === undefined) return true;
   if (operation.ended !== null) return false;
   const { timeoutMs } = operation;
-  return (
-    step?.isAlarm !== true || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs)
-  );
+  return !isAttempt(step) || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
 
 function stepRequestOf(

@@ -137,20 +137,23 @@ test("a node stores the steps of its service, passes on a rejection, and repeats
   expect(attempts.slice(0, 2)).toEqual(["1", "2"]);
 }, 120_000);
 
-test("an alarm that waits for a connection for half of its timeout never reaches the service", async () => {
-  const kinds: (string | null)[] = [];
-  const url = service(async (request) => {
-    kinds.push(request.headers.get("hedgerow-kind"));
-    await Bun.sleep(100);
-    return Response.json({});
-  });
-  const { runStep } = callback(url, { kind: "key", concurrency: 1 });
-  const message = runStep(MOVE, owned());
-  const error = await failureOf(runStep({ ...MOVE, data: null }, { ...owned(), timeoutMs: 100 }));
-  await message;
-  expect([error instanceof RelayError, kinds]).toEqual([true, ["step"]]);
-  expect(error).toMatchObject({ error: { code: "overloaded" } });
-});
+test.each([{ data: null }, { isQueued: true }])(
+  "an attempt with %j that waits for a connection for half of its timeout never reaches the service",
+  async (kind) => {
+    const kinds: (string | null)[] = [];
+    const url = service(async (request) => {
+      kinds.push(request.headers.get("hedgerow-kind"));
+      await Bun.sleep(100);
+      return Response.json({});
+    });
+    const { runStep } = callback(url, { kind: "key", concurrency: 1 });
+    const message = runStep(MOVE, owned());
+    const error = await failureOf(runStep({ ...MOVE, ...kind }, { ...owned(), timeoutMs: 100 }));
+    await message;
+    expect([error instanceof RelayError, kinds]).toEqual([true, ["step"]]);
+    expect(error).toMatchObject({ error: { code: "overloaded" } });
+  },
+);
 
 test("blocked alarms leave a part of --callback-concurrency to messages", async () => {
   const { promise: released, resolve: release } = Promise.withResolvers<void>();

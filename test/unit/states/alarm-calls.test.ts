@@ -4,6 +4,7 @@ import { PacedHandlers } from "../../../src/node/paced-handlers.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { AlarmCalls, type StoredAttempt } from "../../../src/states/alarm-calls.ts";
+import { Outages } from "../../../src/states/outages.ts";
 import { StateVersions } from "../../../src/states/state-versions.ts";
 
 test("when one commit stores many attempts, the event loop turns between handlers that block it", async () => {
@@ -25,7 +26,10 @@ test("when one commit stores many attempts, the event loop turns between handler
   };
   const versions = new StateVersions({ runner, members: () => [] });
   const options = { runtime, runner, versions, logger: silentLogger, shutdown: signal, self: "" };
-  const calls = new AlarmCalls(options);
+  const calls = new AlarmCalls({
+    ...options,
+    outages: new Outages(runtime.clock, () => -Infinity),
+  });
   const owned = { key: "games/7", signal, heldForMs: 60_000, timeoutMs: 60_000 };
   const attempt = {
     turn: { owned, run: (_: unknown, handler: (context: unknown) => unknown) => handler(owned) },
@@ -36,4 +40,28 @@ test("when one commit stores many attempts, the event loop turns between handler
   const called = await Promise.all(Array.from({ length: 8 }, () => calls.call(attempt)));
   expect(called.map(({ end }) => end.kind)).toEqual(Array(8).fill("returned"));
   expect(turns.maxCalls).toBeLessThanOrEqual(2);
+});
+
+test("a queued call that has waited behind a handler that blocks the event loop goes back unused", async () => {
+  const paced = new PacedHandlers(systemRuntime().clock);
+  const request = {
+    prefix: "games/",
+    state: null,
+    data: new Uint8Array(),
+    alarmAt: null,
+    isQueued: true,
+  };
+  const context = {
+    signal: new AbortController().signal,
+    heldForMs: 60_000,
+    timeoutMs: 500,
+  } as never;
+  const block = async () => {
+    Bun.sleepSync(60);
+    return { reply: new Uint8Array() };
+  };
+  const steps = await Promise.allSettled(
+    [1, 2, 3].map(() => paced.runStep(request, context, block)),
+  );
+  expect(steps[2]).toMatchObject({ reason: { error: { code: "overloaded" } } });
 });

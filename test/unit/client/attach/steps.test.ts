@@ -50,19 +50,23 @@ test("in a process without keyStates a step fails, and never reaches onKey", asy
   expect(node.results).toEqual([expect.stringContaining("failure this process has no handlers")]);
 });
 
-test("handlers that block begin one at a time, and an alarm that has waited for a tenth of its timeout is refused", async () => {
-  const begun: string[] = [];
-  const onAlarm = (_: object, { key }: { key: string }) => {
-    begun.push(key);
-    node.clock.pause(60);
-  };
-  const keyStates = { k: { initial: {}, onMessage() {}, onAlarm } };
-  const steps = stepRunnerOf({ keyStates });
-  const node: ScriptedNode = await ScriptedNode.granting({ steps });
-  const step = create(StepInputSchema, { prefix: "k", isAlarm: true });
-  await node.deliver(...["ka", "kb", "kc"].map((key) => ({ step, key, timeoutMs: 1_000 })));
-  expect([begun, node.results.length]).toEqual([["ka"], 1]);
-  await node.pass(100);
-  expect(begun).toEqual(["ka", "kb"]);
-  expect(node.results.at(-1)).toContain("refused");
-});
+test.each([{ isAlarm: true }, { isQueued: true }])(
+  "handlers that block begin one at a time, and a step with %j that has waited for a tenth of its timeout is refused",
+  async (kind) => {
+    const begun: string[] = [];
+    const onAlarm = (_: object, { key }: { key: string }) => {
+      begun.push(key);
+      node.clock.pause(60);
+    };
+    const onMessage = (state: object, _: Uint8Array, step: { key: string }) => onAlarm(state, step);
+    const keyStates = { k: { initial: {}, onMessage, onAlarm } };
+    const steps = stepRunnerOf({ keyStates });
+    const node: ScriptedNode = await ScriptedNode.granting({ steps });
+    const step = create(StepInputSchema, { prefix: "k", ...kind });
+    await node.deliver(...["ka", "kb", "kc"].map((key) => ({ step, key, timeoutMs: 1_000 })));
+    expect([begun, node.results.length]).toEqual([["ka"], 1]);
+    await node.pass(100);
+    expect(begun).toEqual(["ka", "kb"]);
+    expect(node.results.at(-1)).toContain("refused");
+  },
+);

@@ -31,7 +31,7 @@ from .fences import refusing_none_fence
 from .process import AttachWait
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
-from .step_handlers import StepHandler, step_handlers_of
+from .step_handlers import StepHandler, step_handlers_of, with_thread_limit
 from .thread_pool import ThreadPool
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
@@ -93,9 +93,9 @@ def attach(
             nothing. A refusal is logged, and the process tries again. If the cluster lacks an actor's prefix, the
             others are served. See `is_ready`.
         max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
-            and an alarm is postponed at no cost of an attempt. But each function, such as `on_broadcast` or a prefix's
-            `on_alarm`, may always use a quarter as many threads, rounded up. So none stops another. Only with 1 do all
-            handlers run in turn. Tasks and handlers of streams have their own threads.
+            and an alarm or a queued call is postponed at no cost of an attempt. But each function, such as
+            `on_broadcast` or a prefix's `on_alarm`, may always use a quarter as many threads, rounded up. So none stops
+            another. Only with 1 do all handlers run in turn. Tasks and handlers of streams have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
@@ -161,7 +161,9 @@ class AttachedCluster(Cluster):
                 attach_timeout,
                 {name: self._marking_worker()(handler) for name, handler in handlers.items()},
                 {
-                    prefix: replace(each, function=self._marking_worker()(each.function))
+                    prefix: with_thread_limit(
+                        replace(each, function=self._marking_worker()(each.function)), max_handler_threads
+                    )
                     for prefix, each in step_handlers.items()
                 },
                 on_gap and partial(self._call_in_thread, on_gap),

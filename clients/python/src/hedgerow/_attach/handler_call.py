@@ -31,7 +31,7 @@ _MAX_FAILURE_LENGTH = 500
 _MAX_WAIT_SHARE = 0.9
 """Share of its timeout for which a message waits for a thread. Its sender then still gets the cause in time."""
 _ALARM_WAIT_SHARE, _MIN_ALARM_WAIT = 0.1, 0.05
-"""The part of its timeout for which an alarm waits. A later start could time out because of other keys' handlers."""
+"""The part of its timeout for which an alarm or a queued call waits. Other keys' handlers must not time it out."""
 
 _current: contextvars.ContextVar["HandlerCall"] = contextvars.ContextVar("hedgerow_handler_call")
 
@@ -75,7 +75,7 @@ class HandlerCall:
         timeout = delivery.timeout_ms / 1000 if delivery.stream is None else math.inf
         self._deadline = now() + timeout
         self._start_by = self._deadline
-        if self._is_alarm:
+        if self._is_attempt:
             wait = max(_MIN_ALARM_WAIT, _ALARM_WAIT_SHARE * timeout)
             self._start_by = min(self._deadline, now() + wait)
         self._timer = Timer(timeout, self._time_out) if delivery.stream is None else None
@@ -91,15 +91,16 @@ class HandlerCall:
     @property
     def kind(self) -> HandlerKind:
         if (step := self.delivery.step) is None:
-            return HandlerKind(self._handler.name, is_alarm=False, is_stream=self.delivery.stream is not None)
-        return HandlerKind(f"{'on_alarm' if step.is_alarm else 'on_message'} of {step.prefix}", step.is_alarm)
+            return HandlerKind(self._handler.name, is_attempt=False, is_stream=self.delivery.stream is not None)
+        name = "on_alarm" if step.is_alarm else "queued calls" if step.is_queued else "on_message"
+        return HandlerKind(f"{name} of {step.prefix}", self._is_attempt)
 
     @property
     def max_wait(self) -> float:
         """Seconds for which the call may wait for a thread. A broadcast is handled even if its sender has left."""
         if self.grant is None:
             return math.inf
-        return max(0, self._start_by - now()) if self._is_alarm else self.timeout * _MAX_WAIT_SHARE
+        return max(0, self._start_by - now()) if self._is_attempt else self.timeout * _MAX_WAIT_SHARE
 
     def abort(self, reason: HedgerowError) -> None:
         if not self.lost.is_aborted:
@@ -170,6 +171,11 @@ class HandlerCall:
         return self.delivery.step is not None and self.delivery.step.is_alarm
 
     @property
+    def _is_attempt(self) -> bool:
+        """Whether this is an alarm or a queued call, which the node takes back at no cost if it is refused."""
+        return self._is_alarm or (self.delivery.step is not None and self.delivery.step.is_queued)
+
+    @property
     def _name(self) -> str:
         """The handler's name in errors."""
         if self.delivery.step is None:
@@ -180,7 +186,7 @@ class HandlerCall:
 
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:
-            fails = isinstance(error, NoThreadError) and not self._is_alarm  # the node takes a refused alarm back
+            fails = isinstance(error, NoThreadError) and not self._is_attempt
             return Failure(f"{self._name} was not called, since {error}") if fails else Refusal()
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)

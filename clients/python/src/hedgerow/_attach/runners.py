@@ -24,7 +24,8 @@ class HandlerKind(NamedTuple):
     """One function of the program, such as `on_key` or a prefix's `on_alarm`. No kind may stop another."""
 
     name: str
-    is_alarm: bool
+    is_attempt: bool
+    """Whether it handles alarms or queued calls."""
     is_stream: bool = False
 
 
@@ -55,7 +56,7 @@ class ThreadRunner:
         self._open = 0
         """Number of functions that run or wait, without the handlers of streams."""
         self._warn_at = {False: -math.inf, True: -math.inf}
-        """Times of the next warnings, by `is_alarm`."""
+        """Times of the next warnings, by `is_attempt`."""
         self._start_greenlet = work_starter() if has_greenlets() else None
         self._ended: deque[tuple[OnEnd, object, BaseException | None]] = deque()
         self._is_report_requested = False
@@ -106,12 +107,13 @@ class ThreadRunner:
         self._stream_pool.close()
 
     def _no_thread_error(self, kind: HandlerKind) -> NoThreadError:
-        other_fix = "lower max_concurrent_alarms" if kind.is_alarm else "let fewer handlers wait for other messages"
+        other_fix = "lower max_concurrent_alarms" if kind.is_attempt else "let fewer handlers wait for other messages"
         fix = f"raise max_handler_threads, or {other_fix}"
         error = NoThreadError(f"all {self._limit} threads for handlers are busy: {fix}")
-        if now() >= self._warn_at[kind.is_alarm]:
-            self._warn_at[kind.is_alarm] = now() + WARNING_INTERVAL
-            logger.warning("%s, since %s", "alarms are postponed" if kind.is_alarm else "messages fail", error)
+        if now() >= self._warn_at[kind.is_attempt]:
+            self._warn_at[kind.is_attempt] = now() + WARNING_INTERVAL
+            effect = "queued calls or alarms are postponed" if kind.is_attempt else "messages fail"
+            logger.warning("%s, since %s", effect, error)
         return error
 
     def _report_soon(self, loop: asyncio.AbstractEventLoop) -> None:

@@ -1,20 +1,24 @@
 """Makes the options `key_states` and `actors` into handlers of deliveries."""
 
+import copy
 import inspect
 import itertools
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from .._actors.declaration import declaration_of
 from .._arguments import check_text
 from .._from_wire import time_of, time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._runtime.threads import has_greenlets
 from .._states.key_state import KeyState
 from .._states.step_runner import StepRequest, StepRunner
 from .handler_call import Handler
 from .types import KeyMessage
+
+_MAX_UINT32 = 2**32 - 1
 
 
 @dataclass(frozen=True)
@@ -62,6 +66,13 @@ def _declared_actors(actors: Iterable[type] | None) -> Iterator[_Declared]:
     for kind in actors or ():
         actor = declaration_of(kind)
         yield _Declared("actors", f"the actor {kind.__name__}", actor.prefix, actor.key_state)
+
+
+def with_thread_limit(handler: StepHandler, threads: int) -> StepHandler:
+    """Tells the node how many threads there are. It then keeps back the queued calls that would get none."""
+    declaration = copy.copy(handler.declaration)
+    declaration.max_threads = 0 if has_greenlets() else min(threads, _MAX_UINT32)
+    return replace(handler, declaration=declaration)
 
 
 def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) -> str | None:

@@ -63,7 +63,7 @@ class TaskRunner:
                 del queue[job]
                 asyncio.get_running_loop().call_soon(on_end, None, asyncio.CancelledError())
 
-        job, name = _Job(function, on_end), kind.name if kind.is_alarm else ""
+        job, name = _Job(function, on_end), kind.name if kind.is_attempt else ""
         if name not in self._queues:
             self._queues[name] = OrderedDict()
         queue = self._queues[name]

@@ -25,16 +25,22 @@ export interface InboxStore {
   removeRejected(ageMs: number, limit: number): Promise<number>;
 }
 
+/** Characters of a call's error that `restsFor` has. */
+export const CAUSE_CHARACTERS = 200;
+
 export interface PolledKeys {
+  /** The keys that have a call from a small transaction. At the limit they displace `bulkKeys`. */
   readonly keys: readonly string[];
+  /** The keys whose calls all come from large transactions, such as a backfill. */
+  readonly bulkKeys: readonly string[];
   readonly cursor: string;
   /** Whether keys may be missing, which only a sweep finds: there were too many, or the cursor was null or another server's. */
   readonly hasGap: boolean;
 }
 
 export interface SweptKeys {
-  /** The page's keys whose first call is not stopped, each with that call's `dueInMs`. */
-  readonly keys: readonly { readonly key: string; readonly dueInMs: number }[];
+  /** The page's keys whose first call is not stopped, each with that call's fields. */
+  readonly keys: readonly ({ readonly key: string } & Pick<StoredCall, "dueInMs" | "restsFor">)[];
   /** The start of the next page; null after the last one. */
   readonly next: string | null;
 }
@@ -62,12 +68,18 @@ interface CallAttempts {
 export interface StoredCall extends WaitingCall, CallAttempts {
   readonly key: string;
   readonly message: string;
+  /** Milliseconds since the end of its pause; 0 if it has had none. */
+  readonly overdueMs: number;
+  /** The beginning of `error` if the call rests, and otherwise null. */
+  readonly restsFor: string | null;
   /** Changes with each update of the row, also an operator's. */
   readonly version: string;
 }
 
 export interface CallProgress extends CallAttempts {
   readonly dueInMs: number;
+  /** Whether the call waits for a change of the service. It is then due, whatever `dueInMs` says. Default false. */
+  readonly rests?: boolean;
   /** Default: the call gets a further attempt. */
   readonly end?: "stopped" | "rejected";
 }

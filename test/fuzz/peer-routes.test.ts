@@ -51,6 +51,7 @@ test("a message with a longer list than any node sends is rejected", () => {
     RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     FindRunningAlarms: { keys: many("games/1") },
     FindAttempts: { keys: many("games/1") },
+    TakeQueuedKeys: { owner: address, prefixes: many({ prefix: "games/" }) },
     LocksReleased: { locks: many({ name: "name", token: 1n }) },
   };
   const repeated = core.routes.filter(({ method }) =>
@@ -113,7 +114,7 @@ test("any message to any route gets a response or an error, and the cluster cont
   await rounds(40, round);
   const names = new PeerWorld(1).leader.core.routes.map(({ method }) => method.name).sort();
   // The simulated store has no inbox. queued-calls.test.ts sends wrong requests to a node on PostgreSQL.
-  const canSucceed = names.filter((name) => name !== "RunQueuedCall");
+  const canSucceed = names.filter((name) => !["RunQueuedCall", "TakeQueuedKeys"].includes(name));
   // Each new route moves the random picks, which may then miss a route's rare outcome.
   for (const name of canSucceed)
     for (let seed = 1; seed <= 10 && !(succeeded.has(name) && failed.has(name)); seed++)

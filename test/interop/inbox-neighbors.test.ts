@@ -1,5 +1,7 @@
 // A queued call that crashes or hangs must not harm the calls of other keys.
 import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { installPythonClient } from "../kit/python.ts";
 import { type Duration, expectWithin, realTimeTests, timeUntil } from "../kit/real-time.ts";
 import { until } from "../kit/wait.ts";
 import { POSTGRES } from "../process/stores.ts";
@@ -64,6 +66,23 @@ POSTGRES.describe("queued calls", () => {
       expect(await scene.listCalls()).toMatchObject([{ key: "ledgers/fatal", phase: "stopped" }]);
       expect([restarts, scene.countRuns(calls.slice(0, 1))], scene.group.report).toEqual([3, 3]);
       expect(interrupted, "the crashes have interrupted healthy calls").toBeGreaterThan(0);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "calls that wait for one of Python's four threads use no attempt, and direct calls pass them",
+    async () => {
+      const scene = await InboxScene.start({ lease: "60s" });
+      const script = join(import.meta.dir, "inbox-trial/threads.py");
+      const pod = await scene.addPod({ command: [await installPythonClient(), script] });
+      const handled = () => serviceOf(pod).events.filter((each) => each.event === "handled");
+      await scene.team.commit(Array.from({ length: 200 }, (_, n) => ({ ledger: `${n}` })));
+      await scene.group.until("a call has run", () => handled().length);
+      for (const key of ["ledgers/other", "ledgers/150"])
+        expect(await pod.node.call("SendToOwner", { key }, 10_000)).toMatchObject({ ok: true });
+      await scene.untilDrained();
+      expect(new Set(handled().map(({ id }) => id))).toEqual(new Set(["attempt 1"]));
     },
     TIMEOUT_MS,
   );

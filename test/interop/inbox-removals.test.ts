@@ -12,7 +12,7 @@ async function removeDuringPause(how: "discard" | "erasure", isReplaced: boolean
   // The first node to start leads, and the owner with the lowest address drains.
   const places: Place[] = freePlaces(2).sort((a, b) => (a.peer < b.peer ? -1 : 1));
   const [low, high] = places as [Place, Place];
-  const owner = await scene.addPod({ place: high });
+  const owner = await scene.addPod({ place: high, change: "take no keys" });
   const drainer = await scene.addPod({ place: low, change: "pause before the first request" });
   await group.until("the second pod drains", async () => (await scene.drainer()) === drainer);
   const untilLogged = (line: string) => group.until(line, () => drainer.node.stderr.includes(line));

@@ -7,6 +7,7 @@ import { LONG } from "../kit/long.ts";
 import { untilConclusive } from "../kit/real-time.ts";
 import { type Release, RELEASE_30618175, RELEASE_FAB46E51 } from "../kit/released.ts";
 import { seeds } from "../kit/seeds.ts";
+import { freePlaces, type Place } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -137,6 +138,29 @@ POSTGRES.describe(
     );
 
     if (!LONG) return;
+    test.each(["0.10.0", "this release"])(
+      "beside each other, owners of 0.10.0 and of this release get their calls from a drainer of %s",
+      async (drainer) => {
+        const older = await olderPod(RELEASE_30618175);
+        const scene = await InboxScene.start({ creator: older.binary, inboxCreator: older.binary });
+        const places = freePlaces(3).sort((a, b) => (a.peer < b.peer ? -1 : 1));
+        const releases = drainer === "0.10.0" ? [older, {}, {}] : [{}, older, {}];
+        const [first] = await Promise.all(
+          releases.map((pod, n) => scene.addPod({ ...pod, place: places[n] as Place })),
+        );
+        await scene.group.until(
+          "the first pod drains",
+          async () => (await scene.drainer()) === first,
+        );
+        {
+          await using load = new InboxLoad(scene.team, new Prng(SEED));
+          await load.burst(ROLLOUT_BURST);
+        }
+        expect((await scene.finish()).violations, scene.group.report).toEqual([]);
+      },
+      TIMEOUT_MS,
+    );
+
     test(
       "through a rollout from 0.9.0, a rollback, and a second rollout",
       async () => {

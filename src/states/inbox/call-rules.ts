@@ -1,7 +1,4 @@
-// Computes the values of a queued call's row. A queued call is a call to an actor that waits in a database table, and
-// an attempt is one try to run its handler. `attempts` counts the failed attempts, and `unended` the latest attempts in
-// a row that gave no result, as in a crash. At the limit of either, the call is "stopped": it gets no more attempts
-// until an operator retries it. Nothing here waits or writes.
+// Computes the values of a queued call's row. Nothing here waits or writes.
 import { MAX_ERROR_CHARACTERS } from "../../messaging/service-bounds.ts";
 import type { CallProgress, StoredCall, WaitingCall } from "../../store/inbox-ports.ts";
 import { MAX_UNENDED, PLAIN_RETRIES, pauseAfter } from "../alarm-retries.ts";
@@ -26,6 +23,8 @@ type Counts = Pick<CallProgress, "attempts" | "unended">;
 export interface CallResult {
   readonly isDone: boolean;
   readonly pauseMs: number;
+  /** Whether the owner may forget the key, since it will learn from other calls when this one can run. */
+  readonly isResting?: boolean;
 }
 
 export const DONE: CallResult = { isDone: true, pauseMs: 0 };
@@ -90,6 +89,12 @@ export function failedProgress(
 export function postponedProgress(call: StoredCall, cause: string): CallProgress {
   const { attempts, unended } = call;
   return { attempts, unended, error: storedText(cause), dueInMs: waitMsOf(call) };
+}
+
+/** Returns the values to store for a call that cannot run until the service changes. No attempt is used up. */
+export function restingProgress(call: StoredCall, cause: string): CallProgress & { error: string } {
+  const { attempts, unended } = call;
+  return { attempts, unended, error: storedText(cause), dueInMs: 0, rests: true };
 }
 
 export function rejectedProgress({ attempts }: Counts, rejection: string): CallProgress {

@@ -29,7 +29,7 @@ interface OpenRequest {
   readonly operation: Operation;
 }
 
-/** Asks the node that owns a key to run one of the key's queued calls, which wait in a database table. */
+/** Asks a key's owner to run one queued call. The drainer needs it for the owners that take no keys from it. */
 export class CallSender {
   readonly #open = new Set<OpenRequest>();
 

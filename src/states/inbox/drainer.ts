@@ -1,14 +1,19 @@
-// The inbox is the database table in which programs queue calls to actors. To drain it is to have those calls run. A
-// state prefix, such as `games/`, makes the keys under it actors. A poll returns only the keys with calls that are new
-// since the previous poll. A sweep reads all keys with waiting calls under a prefix, and so finds what polls miss.
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import type { StatePrefixes } from "../../keys/state-prefixes/state-prefixes.ts";
-import type { Logger } from "../../observe/logger.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import { REJECTED_KEPT_MS } from "./call-rules.ts";
-import { MAX_REMEMBERED_KEYS } from "./key-scheduler.ts";
-import { PrefixDrainer, type PrefixDrainerOptions, STORE_RETRY_MS } from "./prefix-drainer.ts";
+import { STORE_RETRY_MS } from "./key-runner.ts";
+import type { KeyRequest, NamedKeys } from "./named-keys.ts";
+import { PrefixSweeper } from "./prefix-sweeper.ts";
+import { KeySubscription } from "./key-subscription.ts";
 
+/** The name under which the stand-in takes the keys of all owners that take none themselves. */
+export const STAND_IN = "";
+/** Maximum keys of one poll. */
+const POLLED_KEYS = 10_000;
+/** Maximum polled keys of a prefix that wait for their owners' next requests. Each owner has an equal share. */
+const MAX_HELD_KEYS = 3 * POLLED_KEYS;
 /** Milliseconds between the checks whether an administrator has created the inbox table. */
 const FIND_TABLE_MS = 10_000;
 /**
@@ -22,16 +27,24 @@ const POLL_MS = { min: 5, max: 200, shareOfIdle: 1 / 16 } as const;
  */
 const CLEANING = { rows: 1_000, everyMs: 600_000 } as const;
 
-interface DrainerOptions extends PrefixDrainerOptions {
-  readonly inbox: InboxStore;
+export interface DrainerOptions {
+  readonly clock: Clock;
+  readonly inbox: Pick<InboxStore, "exists" | "poll" | "sweep" | "removeRejected">;
   readonly prefixes: Pick<StatePrefixes, "all" | "prefixOf">;
-  readonly logger: Logger;
+  /** The address of a key's owner; undefined if none is known. */
+  readonly ownerOf: (key: string) => string | undefined;
+  /** Called when `isDraining` has changed. */
+  readonly onChange: (isDraining: boolean) => void;
+  readonly onError: (error: unknown) => void;
 }
 
-/** Polls the inbox for new calls until `stop`, and passes their keys to the `PrefixDrainer` of each state prefix. */
+/** Finds the keys with queued calls until `stop`, and names each to its owner. */
 export class Drainer {
   readonly #stop = new AbortController();
-  readonly #byPrefix = new Map<string, PrefixDrainer>();
+  readonly #sweepers = new Map<string, PrefixSweeper>();
+  /** By the owner's address. */
+  readonly #subscriptions = new Map<string, KeySubscription>();
+  #owners = "";
   #isDraining = false;
   #cleansAt = -Infinity;
 
@@ -42,6 +55,39 @@ export class Drainer {
   /** Whether the table exists, and this drainer has not stopped. */
   get isDraining(): boolean {
     return this.#isDraining;
+  }
+
+  /** Responds to an owner's request. */
+  take({ owner, session, prefixes }: KeyRequest): Promise<NamedKeys[]> {
+    let subscription = this.#subscriptions.get(owner);
+    if (subscription?.session !== session) {
+      subscription = new KeySubscription(this.options.clock, session);
+      this.#subscriptions.set(owner, subscription);
+    }
+    subscription.setDemands(prefixes.filter(({ prefix }) => this.#sweepers.has(prefix)));
+    const taken = subscription.take(this.#stop.signal);
+    for (const [prefix, sweeper] of this.#sweepers)
+      sweeper.checkMailbox(subscription.mailboxOf(prefix));
+    return taken;
+  }
+
+  /** Whether the key's owner takes no keys from this drainer, as one of 0.10.0 does. */
+  needsStandIn(key: string): boolean {
+    const owner = this.options.ownerOf(key);
+    return owner !== undefined && !this.#subscriptions.has(owner);
+  }
+
+  /** Call it every second. Keys that were named to a former or silent owner are lost, so a sweep names them again. */
+  checkOwners(addresses: readonly string[]): void {
+    for (const [owner, { isSilent }] of this.#subscriptions) {
+      if (!isSilent || owner === STAND_IN) continue;
+      this.#subscriptions.delete(owner);
+      const standIn = this.#subscriptions.get(STAND_IN);
+      if (standIn !== undefined && addresses.includes(owner)) this.#requestSweeps([standIn]);
+    }
+    const owners = addresses.toSorted().join();
+    if (owners !== this.#owners) this.#requestSweeps(this.#subscriptions.values());
+    this.#owners = owners;
   }
 
   stop(): void {
@@ -75,22 +121,52 @@ export class Drainer {
     let cursor: string | null = null;
     let foundAt = -Infinity;
     while (!signal.aborted) {
-      const polled = await inbox.poll(cursor, MAX_REMEMBERED_KEYS);
+      const polled = await inbox.poll(cursor, POLLED_KEYS);
       if (signal.aborted) return;
       cursor = polled.cursor;
-      if (polled.hasGap) for (const drainer of this.#byPrefix.values()) drainer.requestSweep();
-      // Start the drainers of new prefixes only after the poll. Their first sweep then finds all calls that were queued
+      if (polled.hasGap) this.#requestSweeps(this.#subscriptions.values());
+      // Start the sweepers of new prefixes only after the poll. Their first sweep then finds all calls that were queued
       // before this poll, and later polls find the rest.
-      this.#drainOnly(prefixes.all());
-      for (const key of polled.keys) {
-        const drainer = this.#byPrefix.get(prefixes.prefixOf(key) ?? "");
-        drainer?.onNewCall(key);
-        if (drainer !== undefined) foundAt = clock.now();
-      }
+      this.#sweepOnly(prefixes.all());
+      const named = [...this.#name(polled.keys, "fresh"), ...this.#name(polled.bulkKeys, "bulk")];
+      for (const subscription of named) subscription.flush();
+      if (named.length > 0) foundAt = clock.now();
       if (clock.now() >= this.#cleansAt) void this.#removeRejected();
       const pauseMs = POLL_MS.shareOfIdle * (clock.now() - foundAt);
       await this.#pause(Math.min(POLL_MS.max, Math.max(POLL_MS.min, pauseMs)));
     }
+  }
+
+  /** Puts keys into their owners' mailboxes, and returns those owners. */
+  #name(keys: readonly string[], kind: "fresh" | "bulk"): Set<KeySubscription> {
+    const named = new Set<KeySubscription>();
+    const limit = MAX_HELD_KEYS / this.#subscriptions.size;
+    for (const key of keys) {
+      const prefix = this.options.prefixes.prefixOf(key);
+      const subscription = this.#subscriptionOf(key);
+      if (prefix === null || subscription === undefined) continue;
+      const mailbox = subscription.mailboxOf(prefix);
+      // The owner's next request starts the sweep.
+      if (mailbox.keys[kind].length >= limit) mailbox.needsSweep = true;
+      else mailbox.keys[kind].push(key);
+      named.add(subscription);
+    }
+    return named;
+  }
+
+  readonly #subscriptionOf = (key: string): KeySubscription | undefined => {
+    const owner = this.options.ownerOf(key);
+    if (owner === undefined) return undefined;
+    return this.#subscriptions.get(owner) ?? this.#subscriptions.get(STAND_IN);
+  };
+
+  #requestSweeps(subscriptions: Iterable<KeySubscription>): void {
+    for (const subscription of subscriptions)
+      for (const [prefix, sweeper] of this.#sweepers) {
+        const mailbox = subscription.mailboxOf(prefix);
+        mailbox.needsSweep = true;
+        sweeper.checkMailbox(mailbox);
+      }
   }
 
   async #removeRejected(): Promise<void> {
@@ -103,19 +179,23 @@ export class Drainer {
   #setDraining(isDraining: boolean): void {
     if (isDraining === this.#isDraining) return;
     this.#isDraining = isDraining;
-    this.options.logger.info(isDraining ? "draining the inbox" : "no longer draining the inbox");
-    if (!isDraining) this.#drainOnly([]);
+    this.options.onChange(isDraining);
+    if (!isDraining) this.#sweepOnly([]);
   }
 
-  #drainOnly(prefixes: readonly string[]): void {
-    for (const [prefix, drainer] of this.#byPrefix) {
+  #sweepOnly(prefixes: readonly string[]): void {
+    for (const [prefix, sweeper] of this.#sweepers) {
       if (prefixes.includes(prefix)) continue;
-      drainer.stop();
-      this.#byPrefix.delete(prefix);
+      sweeper.stop();
+      this.#sweepers.delete(prefix);
     }
-    for (const prefix of prefixes)
-      if (!this.#byPrefix.has(prefix))
-        this.#byPrefix.set(prefix, new PrefixDrainer(this.options, prefix));
+    const subscriptions = () => this.#subscriptions.values();
+    for (const prefix of prefixes) {
+      if (this.#sweepers.has(prefix)) continue;
+      for (const subscription of subscriptions()) subscription.mailboxOf(prefix).needsSweep = true;
+      const options = { ...this.options, subscriptions, subscriptionOf: this.#subscriptionOf };
+      this.#sweepers.set(prefix, new PrefixSweeper(options, prefix));
+    }
   }
 
   /** Waits for `ms` milliseconds, or until `stop` is called. Never rejects. */

@@ -1,65 +1,72 @@
-// Programs queue calls to actors in a database table. To run a key is to send its queued calls to the node that owns
-// the key. A sweep is a periodic read of all keys that have queued calls. It passes them to `addPage` or `addLater`, so
-// a key that this scheduler forgets is only delayed.
-import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import { Deadlines, type Expiring } from "../../concurrency/deadlines.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
-/**
- * Maximum keys that run at once from each of the two queues. It is above an owner's default limit of concurrent
- * handlers for one prefix's queued calls. So slow handlers reach that limit first, and this one adds no bottleneck.
- */
-export const MAX_RUNNING_KEYS = 256;
-/** Maximum waiting keys of each queue, including the backlog's paused keys. Further keys wait for a sweep. */
+/** Maximum keys of the fresh queue. The oldest one then moves to the backlog. */
+export const MAX_FRESH_KEYS = 1_000;
+/** Maximum paused keys, and maximum keys of the backlog that no sweep has named. Further keys wait for a sweep. */
 export const MAX_REMEMBERED_KEYS = 10_000;
+/** Share of the running keys that the backlog leaves to fresh ones, which so start even beside slow handlers. */
+const FRESH_SHARE = 1 / 8;
 /**
- * If a key from the backlog must pause after its run, it still counts towards `MAX_RUNNING_KEYS` for this many
- * milliseconds. So even a million keys whose calls cannot run cause only 256 runs a second.
+ * The queues take turns in this order. The newest key has a turn, so a sign-up also passes a backfill that was queued
+ * call by call. The oldest has one too, so none starves.
  */
-const IDLE_SLOT_MS = 1_000;
+const TURNS = ["newest", "oldest", "backlog"] as const;
+type Turn = (typeof TURNS)[number];
+type Queue = "fresh" | "backlog";
 
-/**
- * Runs calls of a key. `othersWait` says whether other keys of its queue are waiting to start. Resolves to the
- * milliseconds until its next run, or to Infinity if it needs none. Never rejects.
- */
-type KeyRun = (key: string, othersWait: () => boolean) => Promise<number>;
+/** What a key's run may ask about the other keys. */
+export interface Rivals {
+  /** Whether any key waits to start. */
+  areWaiting(): boolean;
+  /** Whether a fresh key waits to start, and this run has come from the backlog. */
+  areUrgent(): boolean;
+}
 
-interface RunQueue {
-  /** The keys that wait to start, oldest first. */
-  readonly waiting: Set<string>;
-  running: number;
+interface KeySchedulerOptions {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Maximum keys that run at once. */
+  readonly capacity: () => number;
+  /** Runs calls of a key. Resolves to the milliseconds until its next run, or to Infinity if it needs none. Never rejects. */
+  readonly run: (key: string, rivals: Rivals) => Promise<number>;
+  /** Called when a key that could run now is dropped because of `MAX_REMEMBERED_KEYS`. */
+  readonly onForgotten: () => void;
+  /** Called when `sweptKeys` has fallen by one. */
+  readonly onSweptKeyTaken: () => void;
 }
 
 /**
- * Decides when each key under one key prefix runs, in bounded memory. A key never runs twice at once. There are two
- * queues: the backlog has the keys from sweeps and those that run again after a pause, and the fresh queue has the keys
- * with a new call. So a new call does not wait behind a long backlog.
+ * Decides when each key of one prefix runs, in bounded memory. A key never runs twice at once. The fresh queue has the
+ * keys with a new call from a small transaction, and the backlog has all others.
  */
 export class KeyScheduler {
-  readonly #fresh: RunQueue = { waiting: new Set(), running: 0 };
-  readonly #backlog: RunQueue = { waiting: new Set(), running: 0 };
+  /** Oldest first. */
+  readonly #fresh: string[] = [];
+  /** For each key, oldest first, whether a sweep has named it. */
+  readonly #backlog = new Map<string, boolean>();
   /**
-   * For each running key, whether it was added again during its run. Such a key runs once more, since the current run
-   * may have read the key's calls before the new one was queued.
+   * For each running key, the queue to which it was added during its run. Such a key runs once more, since the current
+   * run may have read the key's calls before the new one was queued.
    */
-  readonly #running = new Map<string, boolean>();
+  readonly #running = new Map<string, Queue | null>();
   readonly #paused = new Map<string, Expiring>();
   readonly #deadlines: Deadlines;
-  readonly #started: ConditionVariable;
+  #sweptKeys = 0;
+  #runningOfBacklog = 0;
+  #nextTurn = 0;
 
-  /** `onForgotten` is called when a key that could run now is dropped because of `MAX_REMEMBERED_KEYS`. */
-  constructor(
-    private readonly clock: Clock,
-    private readonly signal: AbortSignal,
-    private readonly run: KeyRun,
-    private readonly onForgotten: () => void,
-  ) {
-    this.#deadlines = new Deadlines(clock);
-    this.#started = new ConditionVariable(clock);
-    onAbort(signal, () => {
+  constructor(private readonly options: KeySchedulerOptions) {
+    this.#deadlines = new Deadlines(options.clock);
+    onAbort(options.signal, () => {
       for (const entry of this.#deadlines.open) this.#deadlines.delete(entry);
     });
+  }
+
+  /** Number of waiting keys that sweeps have named. The drainer paces its sweep by it. */
+  get sweptKeys(): number {
+    return this.#sweptKeys;
   }
 
   /**
@@ -67,33 +74,34 @@ export class KeyScheduler {
    * may have retried or discarded the call that caused the pause.
    */
   addFresh(key: string): void {
-    if (this.#fresh.waiting.size < MAX_REMEMBERED_KEYS) this.#enqueue(this.#fresh, key);
-    else if (!this.#fresh.waiting.has(key)) this.onForgotten();
+    this.#endPause(key);
+    if (this.#running.has(key)) return void this.#running.set(key, "fresh");
+    if (this.#fresh.includes(key)) return;
+    this.#leaveBacklog(key);
+    this.#fresh.push(key);
+    if (this.#fresh.length > MAX_FRESH_KEYS) this.addToBacklog(this.#fresh.shift() as string);
+    this.#startKeys();
   }
 
-  /**
-   * Adds keys to the backlog, even beyond `MAX_REMEMBERED_KEYS`. Resolves when all of them have started or `signal`
-   * aborts, which keeps a sweep from reading faster than keys run.
-   */
-  async addPage(keys: readonly string[]): Promise<void> {
-    for (const key of keys) this.#enqueue(this.#backlog, key);
-    for (const key of keys)
-      while (this.#backlog.waiting.has(key) && !this.signal.aborted)
-        await this.#started.wait(Infinity, this.signal);
+  /** Like `addFresh`, for the backlog. A key from a sweep is never forgotten. */
+  addToBacklog(key: string, isSwept = false): void {
+    this.#endPause(key);
+    if (this.#running.has(key))
+      return void this.#running.set(key, this.#running.get(key) ?? "backlog");
+    if (this.#backlog.has(key) || this.#fresh.includes(key)) return;
+    if (!isSwept && this.#backlog.size - this.#sweptKeys >= MAX_REMEMBERED_KEYS)
+      return void this.options.onForgotten();
+    this.#backlog.set(key, isSwept);
+    if (isSwept) this.#sweptKeys++;
+    this.#startKeys();
   }
 
   /** Adds a key to the backlog after a pause. */
   addLater(key: string, pauseMs: number): void {
-    if (this.signal.aborted) return;
+    const { clock, signal } = this.options;
     this.#endPause(key);
-    if (this.#paused.size + this.#backlog.waiting.size >= MAX_REMEMBERED_KEYS) {
-      if (pauseMs === 0) this.onForgotten();
-      return;
-    }
-    const pause = {
-      deadline: this.clock.now() + pauseMs,
-      expire: () => this.#enqueue(this.#backlog, key),
-    };
+    if (signal.aborted || this.#paused.size >= MAX_REMEMBERED_KEYS) return;
+    const pause = { deadline: clock.now() + pauseMs, expire: () => this.addToBacklog(key) };
     this.#paused.set(key, pause);
     this.#deadlines.add(pause);
   }
@@ -104,37 +112,56 @@ export class KeyScheduler {
     this.#paused.delete(key);
   }
 
-  #enqueue(queue: RunQueue, key: string): void {
-    this.#endPause(key);
-    if (this.#running.has(key)) this.#running.set(key, true);
-    else queue.waiting.add(key);
-    this.#startKeys(queue);
+  #leaveBacklog(key: string): void {
+    const isSwept = this.#backlog.get(key);
+    this.#backlog.delete(key);
+    if (!isSwept) return;
+    this.#sweptKeys--;
+    this.options.onSweptKeyTaken();
   }
 
-  #startKeys(queue: RunQueue): void {
-    for (const key of queue.waiting) {
-      if (queue.running >= MAX_RUNNING_KEYS || this.signal.aborted) return;
-      this.#fresh.waiting.delete(key);
-      if (this.#backlog.waiting.delete(key)) this.#started.wakeAll();
-      void this.#runKey(queue, key);
+  #startKeys(): void {
+    const capacity = this.options.capacity();
+    while (this.#running.size < capacity && !this.options.signal.aborted) {
+      const turn = this.#takeTurn(capacity - Math.floor(FRESH_SHARE * capacity));
+      if (turn === null) return;
+      void this.#runKey(this.#takeKey(turn), turn === "backlog");
     }
   }
 
-  async #runKey(queue: RunQueue, key: string): Promise<void> {
-    queue.running++;
-    this.#running.set(key, false);
-    const pauseMs = await this.run(key, () => queue.waiting.size > 0);
-    if (this.signal.aborted) return;
-    const wasAdded = this.#running.get(key);
-    this.#running.delete(key);
-    if (wasAdded) this.addFresh(key);
-    else if (pauseMs < Infinity) this.addLater(key, pauseMs);
+  /** Returns the next turn whose queue may start a key; null if there is none. */
+  #takeTurn(backlogLimit: number): Turn | null {
+    const hasBacklog = this.#backlog.size > 0 && this.#runningOfBacklog < backlogLimit;
+    if (!hasBacklog && this.#fresh.length === 0) return null;
+    for (;;) {
+      const turn = TURNS[this.#nextTurn] as Turn;
+      this.#nextTurn = (this.#nextTurn + 1) % TURNS.length;
+      if (turn === "backlog" ? hasBacklog : this.#fresh.length > 0) return turn;
+    }
+  }
 
-    const release = () => {
-      queue.running--;
-      this.#startKeys(queue);
-    };
-    if (queue === this.#fresh || pauseMs === 0 || pauseMs === Infinity) release();
-    else this.#deadlines.add({ deadline: this.clock.now() + IDLE_SLOT_MS, expire: release });
+  #takeKey(turn: Turn): string {
+    if (turn === "newest") return this.#fresh.pop() as string;
+    if (turn === "oldest") return this.#fresh.shift() as string;
+    const key = this.#backlog.keys().next().value as string;
+    this.#leaveBacklog(key);
+    return key;
+  }
+
+  async #runKey(key: string, isOfBacklog: boolean): Promise<void> {
+    this.#running.set(key, null);
+    if (isOfBacklog) this.#runningOfBacklog++;
+    const pauseMs = await this.options.run(key, {
+      areWaiting: () => this.#fresh.length + this.#backlog.size > 0,
+      areUrgent: () => isOfBacklog && this.#fresh.length > 0,
+    });
+    const addedTo = this.#running.get(key);
+    this.#running.delete(key);
+    if (isOfBacklog) this.#runningOfBacklog--;
+    // The waiting keys go first. A key that always has a new call would otherwise always be the newest.
+    this.#startKeys();
+    if (addedTo === "fresh") this.addFresh(key);
+    else if (addedTo === "backlog" || pauseMs === 0) this.addToBacklog(key);
+    else if (pauseMs < Infinity) this.addLater(key, pauseMs);
   }
 }

@@ -1,25 +1,32 @@
-import { errorFields, usageError } from "../../errors.ts";
-import { OwnedInboxService, type RunQueuedCallRequest } from "../../gen/hedgerow/v1/inbox_pb.ts";
+import { errorFields, HedgerowError, usageError } from "../../errors.ts";
+import { DrainerService, OwnedInboxService } from "../../gen/hedgerow/v1/inbox_pb.ts";
 import type { StatePrefixes } from "../../keys/state-prefixes/state-prefixes.ts";
-import type { LeaderAccess } from "../../leader/call-leader.ts";
+import { callNode, type LeaderAccess } from "../../leader/call-leader.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { outsideTraces } from "../../observe/trace-context.ts";
 import type { Owners } from "../../owners/owners.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
 import type { Timer } from "../../runtime/runtime.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import { findStatePrefix, noActorError } from "../admin/actor-key.ts";
 import { keyMovedError } from "../step-errors.ts";
-import type { CallResult } from "./call-rules.ts";
+import { againIn, type CallResult, WAIT_MS, waitMsOf } from "./call-rules.ts";
 import { CallSender } from "./call-sender.ts";
 import { Drainer } from "./drainer.ts";
-import type { QueuedAttempts } from "./queued-attempts.ts";
+import { DrainerLink } from "./drainer-link.ts";
+import { type RunTarget, KeyRunner } from "./key-runner.ts";
+import { type KeyRequest, type NamedKeys, SILENCE_MS } from "./named-keys.ts";
+import type { CallRequest, QueuedAttempts } from "./queued-attempts.ts";
+import { standIn } from "./stand-in.ts";
 
 /** Milliseconds between the checks whether this node should drain. They need no I/O. */
 const CHECK_EVERY_MS = 1_000;
-/** Milliseconds for which a queued call waits for its key's turn. The drainer's next request waits again. */
+/** Milliseconds for which a queued call waits for its key's turn. The key's next run waits again. */
 const TURN_TIMEOUT_MS = 15_000;
+/** Maximum prefixes of a request, far more than any cluster has. */
+const MAX_PREFIXES = 10_000;
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 interface NodeInboxOptions extends LeaderAccess {
@@ -35,13 +42,18 @@ interface NodeInboxOptions extends LeaderAccess {
 export class NodeInbox {
   readonly #sender: CallSender;
   readonly #warner: RateLimitedWarner;
-  #drainer: Drainer | null = null;
+  readonly #runner: KeyRunner;
+  #draining: { readonly drainer: Drainer; readonly stop: AbortController } | null = null;
+  #link: DrainerLink | null = null;
   #nextCheck: Timer | null = null;
 
   constructor(private readonly options: NodeInboxOptions) {
-    const { runtime, logger } = options;
+    const { runtime, logger, attempts } = options;
     this.#warner = new RateLimitedWarner(runtime.clock, logger);
     this.#sender = new CallSender({ ...options, onError: this.#warn });
+    const signal = options.shutdown;
+    this.#runner = new KeyRunner({ ...this.#shared, signal, target: this.#ownKeys() });
+    attempts.resting.onCauseGone = (prefix) => this.#runner.requestSweep(prefix);
   }
 
   /** Handlers for requests from other nodes. A node without an inbox owns no key that has queued calls. */
@@ -54,22 +66,56 @@ export class NodeInbox {
         if (inbox === null) throw keyMovedError(request.key);
         return await inbox.#runCall(request, call);
       }),
+      serve(DrainerService.method.takeQueuedKeys, async (request) => {
+        if (request.owner === "" || request.prefixes.length > MAX_PREFIXES)
+          throw usageError(`queued keys: give an owner, and at most ${MAX_PREFIXES} prefixes`);
+        const drainer = inbox === null ? undefined : inbox.#draining?.drainer;
+        if (!drainer) throw new HedgerowError("moved", "this node does not drain: ask the drainer");
+        return { prefixes: await drainer.take(request) };
+      }),
     ];
   }
 
   get isDraining(): boolean {
-    return this.#drainer?.isDraining ?? false;
+    return this.#draining?.drainer.isDraining ?? false;
   }
 
   start(): void {
     const { prefixes, owners, shutdown } = this.options;
     prefixes.observe(this.#check);
     owners.observe(this.#check);
+    owners.observe(() => {
+      // The runner has dropped the keys that were named before their shards came.
+      for (const prefix of prefixes.all()) this.#runner.requestSweep(prefix);
+    });
     onAbort(shutdown, this.#check);
     this.#check();
   }
 
-  async #runCall(request: RunQueuedCallRequest, call: ServedCall): Promise<CallResult> {
+  get #shared() {
+    const { runtime, owners } = this.options;
+    const ownerOf = (key: string) => owners.ownerOf(key)?.address;
+    return { ...this.options, clock: runtime.clock, ownerOf, onError: this.#warn };
+  }
+
+  #ownKeys(): RunTarget {
+    const { owners, attempts } = this.options;
+    return {
+      has: (key) => owners.messages.owned(key) !== null,
+      capacityOf: (prefix) => attempts.capacityOf(prefix),
+      admits: (prefix, cause, key) => attempts.resting.admits(prefix, cause, key),
+      run: (key, call, previousId) =>
+        this.#runCall({ key, id: call.id, previousId }, { timeoutMs: TURN_TIMEOUT_MS }).catch(
+          (error: unknown) => {
+            if (HedgerowError.is(error, "moved", "stopped")) return againIn(WAIT_MS.min);
+            this.#warn(error);
+            return againIn(waitMsOf(call));
+          },
+        ),
+    };
+  }
+
+  async #runCall(request: CallRequest, call: ServedCall): Promise<CallResult> {
     const { prefixes, owners, attempts } = this.options;
     const { key } = request;
     const prefix = await findStatePrefix(prefixes, key, call);
@@ -79,20 +125,57 @@ export class NodeInbox {
   }
 
   readonly #check = (): void => {
-    const { runtime, prefixes, shutdown, self } = this.options;
+    const { runtime, prefixes, owners, shutdown, self } = this.options;
     const { clock } = runtime;
     const hasActors = !shutdown.aborted && prefixes.all().length > 0;
     this.#nextCheck?.cancel();
     if (hasActors) this.#nextCheck = clock.schedule(CHECK_EVERY_MS, this.#check);
     this.#sender.abandonMovedRequests();
-    if (hasActors && this.drainerAddress === self) {
-      const options = { ...this.options, clock, sender: this.#sender, onError: this.#warn };
-      // A traced call may have led here, and each later poll would join its trace.
-      this.#drainer ??= outsideTraces(() => new Drainer(options));
-      return;
+    const address = hasActors ? this.drainerAddress : null;
+    const addresses = hasActors ? owners.ownerAddresses() : [];
+    // A traced call may have led here, and each later poll would join its trace.
+    outsideTraces(() => {
+      this.#setDraining(address === self);
+      this.#follow(addresses.includes(self) ? address : null);
+    });
+    this.#draining?.drainer.checkOwners(addresses);
+  };
+
+  #setDraining(shouldDrain: boolean): void {
+    if (!shouldDrain) {
+      this.#draining?.stop.abort();
+      this.#draining?.drainer.stop();
+      this.#draining = null;
+    } else if (this.#draining === null) {
+      const onChange = (isDraining: boolean) =>
+        this.options.logger.info(
+          isDraining ? "draining the inbox" : "no longer draining the inbox",
+        );
+      const [drainer, stop] = [new Drainer({ ...this.#shared, onChange }), new AbortController()];
+      standIn(drainer, { ...this.#shared, signal: stop.signal, sender: this.#sender });
+      this.#draining = { drainer, stop };
     }
-    this.#drainer?.stop();
-    this.#drainer = null;
+  }
+
+  /** Takes this node's keys from the drainer with this address, or from none. */
+  #follow(address: string | null): void {
+    if (address === (this.#link?.address ?? null)) return;
+    this.#link?.stop();
+    const options = { ...this.#shared, runner: this.#runner, take: this.#takeKeys };
+    this.#link = address === null ? null : new DrainerLink(options, address);
+  }
+
+  readonly #takeKeys = async (
+    drainer: string,
+    request: KeyRequest,
+    signal: AbortSignal,
+  ): Promise<NamedKeys[]> => {
+    const { runtime, shutdown } = this.options;
+    using operation = new Operation(runtime.clock, "queued keys", { signal }, SILENCE_MS, shutdown);
+    const { takeQueuedKeys } = DrainerService.method;
+    const limits = { ...operation.limits(), what: operation.what };
+    const taken = callNode(this.options, drainer, takeQueuedKeys, request, limits);
+    return (await operation.race(taken)).prefixes;
   };
 
   /** Address of the first owner of keys whose release has queued calls. Nodes may disagree for a moment, since two drainers do no harm. */

@@ -1,7 +1,3 @@
-// A queued call is a call to an actor that waits in a database table. An attempt is one try to run its handler, and
-// counts if it uses up one of the call's allowed tries. A step is any call of a handler, with the commit of its
-// changes. It needs the key's turn, which is the exclusive right to run that key's handlers. The service is the user's
-// program that has the handlers. After two crashes in a row, the next attempt tries to run with no step beside it.
 import type { OwnedKey } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { errorFields, HedgerowError } from "../../errors.ts";
@@ -11,6 +7,8 @@ import type { OwnTurn } from "../../owners/key-messages.ts";
 import { isRecordedRejection } from "../../portable/call-id.ts";
 import type { CallProgress, InboxStore } from "../../store/inbox-ports.ts";
 import type { AlarmAttemptsOptions } from "../alarm-attempts.ts";
+import { maxCrashPauseMs } from "../alarm-retries.ts";
+import { queuedShareOf } from "../alarm-slots.ts";
 import { type AttemptEnd, AttemptRunner, type EndedAttempt } from "../attempt-runner.ts";
 import type { DueAlarms } from "../due-alarms.ts";
 import { namedAlarmTimesOf } from "../key-alarms.ts";
@@ -34,13 +32,18 @@ import {
   isDeciding,
   postponedProgress,
   rejectedProgress,
+  restingProgress,
   WAIT_MS,
+  waitMsOf,
 } from "./call-rules.ts";
+import { causeOf, PROBE_EVERY_MS, RestingCalls } from "./resting-calls.ts";
 
 interface QueuedAttemptsOptions extends AlarmAttemptsOptions {
   readonly inbox: InboxStore;
   readonly dueAlarms: DueAlarms;
 }
+
+export type CallRequest = Pick<RunQueuedCallRequest, "key" | "id" | "previousId">;
 
 interface Attempt {
   readonly turn: OwnTurn;
@@ -59,11 +62,13 @@ interface Attempt {
  * counts even if the handler crashes this process.
  */
 export class QueuedAttempts {
+  readonly resting: RestingCalls;
   readonly #runner: AttemptRunner;
   readonly #warner: RateLimitedWarner;
   readonly #runs = new CallGate();
 
   constructor(private readonly options: QueuedAttemptsOptions) {
+    this.resting = new RestingCalls(options.runtime);
     this.#runner = new AttemptRunner(options, "queued call");
     this.#warner = new RateLimitedWarner(options.runtime.clock, options.logger);
   }
@@ -72,7 +77,7 @@ export class QueuedAttempts {
    * Reads the call's row, and makes one attempt if the call is due and the key's preceding call has ended. Throws
    * `moved` if this node has lost the key, and the store's errors.
    */
-  run(turn: OwnTurn, prefix: string, request: RunQueuedCallRequest): Promise<CallResult> {
+  run(turn: OwnTurn, prefix: string, request: CallRequest): Promise<CallResult> {
     return this.#runs.run(() => this.#run(turn, prefix, request));
   }
 
@@ -84,12 +89,18 @@ export class QueuedAttempts {
     return this.#runs.drained(this.options.runtime.clock, LAST_COMMITS_MS);
   }
 
+  /** Maximum handlers of the prefix's queued calls that can run at once on this node. */
+  capacityOf(prefix: string): number {
+    const { slots, runner } = this.options;
+    return Math.min(slots.capacityOf(prefix), runner.maxThreads?.(prefix) ?? Infinity);
+  }
+
   async #run(
     turn: OwnTurn,
     prefix: string,
-    { key, id, previousId }: RunQueuedCallRequest,
+    { key, id, previousId }: CallRequest,
   ): Promise<CallResult> {
-    const { runtime, inbox, keys, dueAlarms } = this.options;
+    const { runtime, inbox, keys, dueAlarms, outages } = this.options;
     const since = runtime.clock.now();
     const load = () => keys.cached(turn.owned) ?? keys.load(turn.owned);
     turn.enterStage("read");
@@ -101,15 +112,20 @@ export class QueuedAttempts {
     const reading = Promise.all([inbox.read(id), mayWait ? inbox.read(previousId) : null]);
     // Wait for both even if one fails. Loading may delete alarms, which must not happen after the turn has ended.
     await Promise.allSettled([loading, reading]);
-    const [loaded, [call, previous]] = [await loading, await reading];
-    if (call?.key !== key || call.stopped || previous !== null) return againIn(0);
-    if (call.dueInMs > 0) return againIn(Math.min(call.dueInMs, WAIT_MS.max));
+    const [loaded, [read, previous]] = [await loading, await reading];
+    if (read?.key !== key || read.stopped || previous !== null) return againIn(0);
+    if (read.dueInMs > 0) return againIn(Math.min(read.dueInMs, WAIT_MS.max));
 
+    const isExcused =
+      read.unended > 0 &&
+      outages.haveInterrupted(key, read.overdueMs + maxCrashPauseMs(read.attempts));
+    const call = isExcused ? { ...read, unended: read.unended - 1 } : read;
     const row = new CallRow(inbox, call);
     if (hasUsedAllAttempts(call))
       return await this.#fail(row, call, unendedMessageOf(key, call.error ?? ""));
+    const refusal = this.#refusalOf(prefix, key, loaded);
+    if (refusal !== null) return await this.#rest(prefix, row, refusal);
     try {
-      this.#checkHandler(prefix, key, loaded);
       const stored = (await dueAlarms.runInTurn(turn, prefix, loaded)) ? await load() : loaded;
       return await this.#attempt({ turn, prefix, row, stored, since });
     } catch (error) {
@@ -132,18 +148,17 @@ export class QueuedAttempts {
     return (await keys.commit(owned, stored, { ...change, queuedCall: id })) !== null;
   }
 
-  /** Throws unless this node's service is connected, and has a handler that accepts the version of the key's state. */
-  #checkHandler(prefix: string, key: string, { state }: StoredKey): void {
+  /** Returns null if this node's service is connected, and has a handler that accepts the version of the key's state. */
+  #refusalOf(prefix: string, key: string, { state }: StoredKey): HedgerowError | null {
     const { runner, versions, self } = this.options;
     if (runner.awaitsProcess)
-      throw new HedgerowError(
+      return new HedgerowError(
         "unavailable",
         `no process is attached to ${self}: start its service`,
       );
     if (runner.versionOf?.(prefix) === null)
-      throw noStateHandlerError(self, prefix, runner.prefixes);
-    const refusal = versions.refusalOf(prefix, key, state.value);
-    if (refusal !== null) throw refusal;
+      return noStateHandlerError(self, prefix, runner.prefixes);
+    return versions.refusalOf(prefix, key, state.value);
   }
 
   /**
@@ -151,8 +166,8 @@ export class QueuedAttempts {
    * as when no handler got it. `run` then postpones the call.
    */
   async #attempt(attempt: Attempt): Promise<CallResult> {
-    const { deciding, runner } = this.options;
-    const { turn, row } = attempt;
+    const { deciding, runner, outages } = this.options;
+    const { turn, prefix, row } = attempt;
     using unused = new DisposableStack();
     const slot = unused.use(await this.#takeSlot(attempt));
     if (slot === null) return againIn(WAIT_MS.min);
@@ -165,7 +180,10 @@ export class QueuedAttempts {
     const isAlone = isDeciding(row.call) && deciding.isolate();
 
     turn.enterStage("commit");
-    if (!(await row.write(begunProgress(row.call, isAlone)))) return againIn(0);
+    const begun = begunProgress(row.call, isAlone);
+    // An attempt that the service will probably refuse again is stored only if it does not.
+    const isProbe = !isDeciding(row.call) && this.resting.isRefused(prefix, causeOf(row.call));
+    if (!isProbe && !(await row.write(begun))) return againIn(0);
     let hasEnded = false;
     if (isAlone)
       deciding.shareAfterWindows(async () => {
@@ -180,12 +198,18 @@ export class QueuedAttempts {
     const { end, wasRefused } = await this.#callHandler(attempt, slot);
     hasEnded = true;
     turn.enterStage("commit");
-    const recorded = this.#record(attempt, end).catch((error: unknown) => {
-      // These errors mean that the database refuses the handler's result, and would do so again. Count the attempt as
-      // failed, or the handler would repeat its work for ever.
-      if (!HedgerowError.is(error, "invalid_argument", "too_large", "store_failed")) throw error;
-      return this.#useAttempt(row, error.message);
-    });
+    const refusal = lastingRefusalOf(end);
+    if (refusal !== null) return await this.#rest(prefix, row, refusal);
+    if (end.kind !== "uncounted") this.resting.onAccepted(prefix, causeOf(row.call));
+    const recorded = this.#record(attempt, end, isProbe ? begun : row.progress).catch(
+      (error: unknown) => {
+        // These errors mean that the database refuses the handler's result, and would do so again. Count the attempt as
+        // failed, or the handler would repeat its work for ever.
+        if (!HedgerowError.is(error, "invalid_argument", "too_large", "store_failed")) throw error;
+        return this.#useAttempt(row, error.message);
+      },
+    );
+    recorded.catch((error: unknown) => outages.onUnstored(row.call.key, end, error));
     if (wasRefused !== undefined)
       turn.holdUntil(this.#takeBackIfRefused(row, wasRefused, recorded));
     return await recorded;
@@ -198,7 +222,7 @@ export class QueuedAttempts {
    */
   async #takeSlot({ turn, prefix, row }: Attempt): Promise<Disposable | null> {
     const { slots } = this.options;
-    const [share, isRetry] = [`queued ${prefix}`, row.call.attempts > 0];
+    const [share, isRetry] = [queuedShareOf(prefix), row.call.attempts > 0];
     const slot = slots.tryTake(share, isRetry);
     if (slot !== null) return slot;
     turn.enterStage("slot");
@@ -226,7 +250,12 @@ export class QueuedAttempts {
     );
   }
 
-  async #record(attempt: Attempt, end: AttemptEnd<KeyChange | null>): Promise<CallResult> {
+  /** `begun` has the counts with this attempt as a crash. */
+  async #record(
+    attempt: Attempt,
+    end: AttemptEnd<KeyChange | null>,
+    begun: CallProgress,
+  ): Promise<CallResult> {
     const { row } = attempt;
     // Wait for this node's own updates of the call's row. The commit does not wait for a locked row, and would fail.
     await row.settled();
@@ -237,7 +266,7 @@ export class QueuedAttempts {
         throw end.error;
       case "unended":
         this.options.deciding.onUnended();
-        return await this.#fail(row, row.progress, end.error);
+        return await this.#fail(row, begun, end.error);
       case "lost":
         // This node lost the key during the attempt, perhaps because another handler blocked the process. So count the
         // attempt as if it had not run alone, which keeps it from stopping the call as its third crash.
@@ -259,9 +288,6 @@ export class QueuedAttempts {
 
   async #reject(attempt: Attempt, rejection: HedgerowError): Promise<CallResult> {
     const { row } = attempt;
-    // Only a rejection by the user's handler ends the call. After a rejection by Hedgerow, as for an unknown method,
-    // the call is postponed, since the service's next version may accept it.
-    if (!isRecordedRejection(rejection)) throw rejection;
     if (!(await this.#isCurrent(attempt))) return await this.#dropStep(attempt);
     if (!(await row.write(rejectedProgress(row.call, rejection.message)))) return againIn(0);
     this.options.metrics.queuedCalls.rejected++;
@@ -315,6 +341,25 @@ export class QueuedAttempts {
     return againIn(progress.dueInMs);
   }
 
+  /** Restores the call's counts from before the attempt. Writes nothing if the row already rests for this reason. */
+  async #rest(prefix: string, row: CallRow, refusal: HedgerowError): Promise<CallResult> {
+    const { call } = row;
+    const progress = restingProgress(call, refusal.message);
+    const [before, cause] = [causeOf(call), causeOf({ key: call.key, restsFor: progress.error })];
+    this.options.metrics.queuedCalls.postponed++;
+    this.#warnOfWait(call.key, refusal);
+    if ((row.progress !== call || cause !== before) && !(await row.write(progress)))
+      return againIn(0);
+    if (cause !== before) this.resting.onOutdated(prefix, before);
+    if (this.resting.onRefused(prefix, cause, call.key))
+      return againIn(Math.min(waitMsOf(call), PROBE_EVERY_MS));
+    return { ...againIn(waitMsOf(call)), isResting: true };
+  }
+
+  #warnOfWait(key: string, cause: HedgerowError): void {
+    this.#warner.warn("postponed", "a queued call waits", { key, ...errorFields(cause) });
+  }
+
   /**
    * Restores the call's counts from before the attempt, and stores `cause` as the reason why the call waits. If the key
    * has moved or the node is stopping, the cause is neither stored nor logged, since operators need not act on it.
@@ -324,11 +369,7 @@ export class QueuedAttempts {
     const hasMoved = cause.code === "moved" || cause.code === "stopped";
     const progress = hasMoved ? call : postponedProgress(call, cause.message);
     this.options.metrics.queuedCalls.postponed++;
-    if (!hasMoved)
-      this.#warner.warn("postponed", "a queued call waits", {
-        key: call.key,
-        ...errorFields(cause),
-      });
+    if (!hasMoved) this.#warnOfWait(call.key, cause);
     if (row.progress !== call || progress.error !== call.error) await row.write(progress);
     return againIn(Math.max(WAIT_MS.min, progress.dueInMs));
   }
@@ -355,4 +396,15 @@ export class QueuedAttempts {
       this.#warner.warn("unstored", problem, { key: row.call.key, ...errorFields(error) });
     }
   }
+}
+
+/**
+ * Returns the error of an attempt that only a change of the service lets through: it is down, or lacks the handler or
+ * the method, or refuses the arguments. A rejection by the user's handler is no such error, and ends the call.
+ */
+function lastingRefusalOf(end: AttemptEnd<unknown>): HedgerowError | null {
+  if (end.kind === "uncounted")
+    return HedgerowError.is(end.error, "no_handler", "unavailable") ? end.error : null;
+  if (end.kind !== "failed" || end.rejection === undefined) return null;
+  return isRecordedRejection(end.rejection) ? null : end.rejection;
 }

@@ -1,151 +1,158 @@
-// The drainer's pace and bounds, on a manual clock and an inbox in memory.
+// Who waits for whom, and what it costs. `bench inbox` measures the same cases with real processes.
 import { expect, test } from "bun:test";
-import { silentLogger } from "../../../src/observe/logger.ts";
-import { againIn, type CallResult, DONE } from "../../../src/states/inbox/call-rules.ts";
-import { Drainer } from "../../../src/states/inbox/drainer.ts";
-import { MAX_REMEMBERED_KEYS, MAX_RUNNING_KEYS } from "../../../src/states/inbox/key-scheduler.ts";
-import type { InboxStore } from "../../../src/store/inbox-ports.ts";
-import { atEnd } from "../../kit/at-end.ts";
-import { ManualClock } from "../../kit/manual-clock.ts";
+import { CUT_OFF_MS } from "../../../src/states/inbox/drainer-link.ts";
+import { MAX_REMEMBERED_KEYS } from "../../../src/states/inbox/key-scheduler.ts";
+import { SILENCE_MS, SWEPT_KEYS } from "../../../src/states/inbox/named-keys.ts";
+import { STAND_IN_KEYS } from "../../../src/states/inbox/stand-in.ts";
+import { CAPACITY, InboxTwin, keyOf, keysOf, missingText, type Row, rowOf } from "./inbox-twin.ts";
 
-const keysOf = (length: number): string[] => Array.from({ length }, (_, i) => `a/${1e6 + i}`);
+/** A multiple of 3 and 6, behind all other keys. */
+const LAST = 900_000;
 
-/** Starts a drainer on a table in which each waiting key has one call, or endless ones if it is `busy`. `respond` stands for the owners. */
-function startDrainer(
-  backlog: readonly string[],
-  respond: (key: string) => CallResult | Promise<CallResult>,
-  exists = true,
-) {
-  const clock = new ManualClock();
-  const table = { exists, isDown: false, waiting: new Set(backlog), added: [] as string[] };
-  const busy = new Set<string>();
-  const counts = { checks: 0, polls: 0, pages: 0, requests: 0, errors: 0 };
-  const inbox: Partial<InboxStore> = {
-    exists: async () => ++counts.checks > 0 && table.exists,
-    async poll(cursor, limit) {
-      counts.polls++;
-      if (table.isDown) throw new Error("down");
-      return { keys: table.added.splice(0, limit), cursor: "", hasGap: cursor === null };
-    },
-    async sweep(_, start, limit) {
-      counts.pages++;
-      const keys = [...table.waiting].filter((key) => key >= start);
-      return {
-        keys: keys.slice(0, limit).map((key) => ({ key, dueInMs: 0 })),
-        next: keys[limit] ?? null,
-      };
-    },
-    async nextCalls(key, limit) {
-      const length = busy.has(key) ? limit : Number(table.waiting.has(key));
-      return Array.from({ length }, () => ({ id: key, ageMs: 0, dueInMs: 0, stopped: false }));
-    },
-    removeRejected: async () => 0,
-  };
-  async function send(key: string): Promise<CallResult> {
-    counts.requests++;
-    const result = await respond(key);
-    if (result.isDone) table.waiting.delete(key);
-    return result;
-  }
-  const drainer = new Drainer({
-    clock,
-    inbox: inbox as InboxStore,
-    prefixes: { all: () => ["a/"], prefixOf: () => "a/" },
-    sender: { send },
-    logger: silentLogger,
-    onError: () => counts.errors++,
-  });
-  atEnd(() => drainer.stop());
-  function queue(key: string): void {
-    table.waiting.add(key);
-    table.added.push(key);
-  }
-  async function pass(ms: number): Promise<void> {
-    await new Promise(setImmediate);
-    for (let passed = 0; passed < ms; passed += 50) {
-      clock.pass(50);
-      await new Promise(setImmediate);
-    }
-  }
-  return { drainer, clock, table, busy, counts, queue, pass };
+function restingRows(keys: readonly string[], method: string): [string, Row][] {
+  return keys.map((key) => [key, { ...rowOf(method), restsFor: missingText(method) }]);
 }
 
 test("without the table a drainer makes six statements a minute, and it notices a new table within 10 s", async () => {
-  const { table, counts, queue, pass } = startDrainer([], () => DONE, false);
-  await pass(59_000);
-  expect(counts).toMatchObject({ checks: 6, polls: 0, pages: 0 });
-  await pass(1_000);
-  table.exists = true;
-  queue("a/1");
-  await pass(10_000);
-  expect(table.waiting.size).toBe(0);
+  const twin = new InboxTwin({ exists: false });
+  await twin.pass(59_000);
+  expect(twin.counts).toMatchObject({ checks: 6, polls: 0, pages: 0 });
+  await twin.pass(1_000);
+  twin.exists = true;
+  expect(await twin.timeCall(keyOf(1))).toBeLessThanOrEqual(10_100);
 });
 
-test("an idle drainer polls five times a second", async () => {
-  const { counts, pass } = startDrainer([], () => DONE);
-  await pass(59_900);
-  expect(counts.polls).toBe(300);
-});
+test.each([1, 30])(
+  "an idle cluster of %d owners polls five times a second, and sweeps twice a minute",
+  async (owners) => {
+    const twin = new InboxTwin({ owners });
+    await twin.pass(5_000);
+    Object.assign(twin.counts, { checks: 0, polls: 0, pages: 0 });
+    await twin.pass(60_000);
+    expect(twin.counts).toMatchObject({ checks: 0, polls: 300, pages: 2 });
+  },
+);
 
 test("a call that no poll shows is found by the next sweep, and at once after an outage", async () => {
-  const { table, counts, pass } = startDrainer([], () => DONE);
-  await pass(1_000);
-  table.waiting.add("a/1");
-  await pass(30_000);
-  expect([table.waiting.size, counts.pages]).toEqual([0, 2]);
-  table.isDown = true;
-  await pass(500);
-  table.waiting.add("a/2");
-  table.isDown = false;
-  await pass(1_000);
-  expect([table.waiting.size, counts.errors]).toEqual([0, 1]);
+  const twin = new InboxTwin();
+  await twin.pass(2_000);
+  twin.rows.set(keyOf(1), rowOf());
+  expect(await twin.timeUntilDone(keyOf(1))).toBeWithin(25_000, 30_000);
+  twin.isDown = true;
+  await twin.pass(500);
+  twin.rows.set(keyOf(2), rowOf());
+  twin.isDown = false;
+  expect(await twin.timeUntilDone(keyOf(2))).toBeLessThan(1_200);
+  expect(twin.counts.errors).toBe(1);
 });
 
-test("a backlog that no owner takes is read and sent slowly, a new call passes it, and a stop leaves no timer", async () => {
-  const { drainer, clock, table, counts, queue, pass } = startDrainer(keysOf(50_000), (key) =>
-    key === "a/new" ? DONE : againIn(250),
-  );
-  await pass(9_500);
-  expect(counts.requests).toBe(10 * MAX_RUNNING_KEYS);
-  expect(counts.pages).toBeLessThanOrEqual(3);
-  queue("a/new");
-  await pass(250);
-  expect(table.waiting.has("a/new")).toBe(false);
-  drainer.stop();
-  await pass(0);
-  expect(clock.timers.size).toBe(0);
-});
-
-test("of more new keys than a drainer remembers, each is sent once, without a wait for the periodic sweep", async () => {
-  const owners = Promise.withResolvers<CallResult>();
-  const { table, counts, queue, pass } = startDrainer([], () => owners.promise);
-  await pass(0);
-  keysOf(2 * MAX_REMEMBERED_KEYS).forEach(queue);
-  await pass(500);
-  expect(counts.requests).toBe(2 * MAX_RUNNING_KEYS);
-  owners.resolve(DONE);
-  await pass(500);
-  expect([table.waiting.size, counts.requests]).toEqual([0, 2 * MAX_REMEMBERED_KEYS]);
+test("six owners run twice as many slow handlers as three, and a stop leaves no timer", async () => {
+  const running: number[] = [];
+  for (const owners of [3, 6]) {
+    const twin = new InboxTwin({ owners, handlerMs: 20_000 });
+    await twin.pass(100);
+    twin.commit(keysOf(900));
+    await twin.pass(1_000);
+    running.push(twin.counts.running);
+    twin.stop();
+    await twin.pass(0);
+    expect(twin.clock.timers.size).toBe(0);
+  }
+  expect(running).toEqual([3 * 28, 6 * 28]);
 });
 
 test.each([
-  { handlerMs: 50, waitMs: 1_500 },
-  { handlerMs: 2_000, waitMs: 6_500 },
+  { backfill: "40,000 keys", keys: 40_000, calls: 1 },
+  { backfill: "300 keys with 100 calls each", keys: 300, calls: 100 },
 ])(
-  "while busy keys take all slots, a new key runs after their first read or time slice: %j",
-  async ({ handlerMs, waitMs }) => {
-    const { clock, table, busy, queue, pass } = startDrainer([], (key) =>
-      key === "a/new" ? DONE : new Promise((end) => clock.schedule(handlerMs, () => end(DONE))),
-    );
-    await pass(0);
-    for (const key of keysOf(MAX_RUNNING_KEYS)) {
-      busy.add(key);
-      queue(key);
-    }
-    queue("a/new");
-    await pass(500);
-    expect(table.waiting.has("a/new")).toBe(true);
-    await pass(waitMs - 500);
-    expect(table.waiting.has("a/new")).toBe(false);
+  "beside a backfill of $backfill with slow handlers, a new call begins at once",
+  async ({ keys, calls }) => {
+    const twin = new InboxTwin({ handlerMs: 3_000 });
+    await twin.pass(100);
+    twin.commit(keysOf(keys), "add", calls);
+    for (const n of [0, 1, 2]) expect(await twin.timeCall(keyOf(LAST + n))).toBeLessThan(3_500);
+    for (const { demands } of twin.runners)
+      expect(demands[0]?.sweptKeys).toBeLessThan(SWEPT_KEYS.high + 1_000);
   },
 );
+
+test("a new call passes a backfill that was queued call by call", async () => {
+  const twin = new InboxTwin();
+  await twin.pass(100);
+  for (const key of keysOf(9_000)) twin.commit([key]);
+  await twin.pass(500);
+  expect(await twin.timeCall(keyOf(LAST))).toBeLessThan(500);
+});
+
+test("of more keys than an owner remembers, each runs once, although another owner's handlers hang", async () => {
+  const twin = new InboxTwin({ owners: 2, handlerMs: 0 });
+  twin.hung.add(1);
+  await twin.pass(100);
+  twin.commit(keysOf(3 * MAX_REMEMBERED_KEYS));
+  await twin.pass(1_000);
+  expect(twin.rows.size).toBe(1.5 * MAX_REMEMBERED_KEYS);
+  expect(twin.counts.tries).toBe(1.5 * MAX_REMEMBERED_KEYS + 28);
+});
+
+test("while busy keys take all slots, a new key runs after their time slice", async () => {
+  const twin = new InboxTwin({ owners: 1, handlerMs: 2_000 });
+  await twin.pass(100);
+  for (const key of keysOf(CAPACITY)) twin.commit([key], "add", 1_000);
+  await twin.pass(500);
+  expect(await twin.timeCall(keyOf(LAST))).toBeWithin(5_000, 8_000);
+});
+
+test("resting calls are rarely tried, hold up no call that only a sweep finds, and run when their method comes", async () => {
+  const [mistyped, awaited] = [keysOf(10_000), keysOf(30, 10_000)];
+  const rows = [...restingRows(mistyped, "mistyped"), ...restingRows(awaited, "next")];
+  const twin = new InboxTwin({ rows: [...rows, [keyOf(LAST), rowOf()]] });
+  expect(await twin.timeUntilDone(keyOf(LAST))).toBeLessThan(500);
+  await twin.pass(2_000);
+  twin.counts.tries = 0;
+  await twin.pass(30_000);
+  expect(twin.counts.tries).toBeLessThan(600);
+  twin.methods.add("next");
+  await twin.pass(6_000);
+  expect(twin.rows.size).toBe(mistyped.length);
+  twin.methods.add("mistyped");
+  await twin.pass(20_000);
+  expect(twin.rows.size).toBe(0);
+});
+
+test("an owner that is cut off from the drainer delays no other, and finds its own keys until the link works", async () => {
+  const twin = new InboxTwin();
+  await twin.pass(100);
+  twin.cut.add(1);
+  twin.commit(keysOf(2_400));
+  for (const n of [0, 2]) expect(await twin.timeCall(keyOf(LAST + n))).toBeLessThan(500);
+  await twin.pass(CUT_OFF_MS + SILENCE_MS);
+  expect(twin.logger.lines.join()).toContain("so this one finds its own");
+  expect(twin.rows.size).toBe(0);
+  twin.cut.clear();
+  await twin.pass(2 * SILENCE_MS);
+  twin.counts.polls = 0;
+  await twin.pass(10_000);
+  expect(twin.counts.polls).toBe(50);
+});
+
+test("the keys of a lost response are named again", async () => {
+  const twin = new InboxTwin();
+  await twin.pass(2_000);
+  twin.cut.add(1);
+  twin.commit([keyOf(1)]);
+  await twin.pass(300);
+  twin.cut.clear();
+  expect(await twin.timeUntilDone(keyOf(1))).toBeLessThan(SILENCE_MS);
+  expect(twin.counts.requests, "the stand-in has not run the call").toBe(0);
+});
+
+test("the drainer sends each call to an older owner, and slowly if that owner cannot run them", async () => {
+  const twin = new InboxTwin({ older: [1] });
+  await twin.pass(2_000);
+  for (const n of [0, 1, 2]) expect(await twin.timeCall(keyOf(n))).toBeLessThan(500);
+  expect(twin.counts.requests).toBe(1);
+  twin.commit(keysOf(15_000), "mistyped");
+  await twin.pass(5_000);
+  expect(twin.counts.requests).toBeWithin(STAND_IN_KEYS, 6 * STAND_IN_KEYS);
+  expect(await twin.timeCall(keyOf(LAST + 1))).toBeLessThan(500);
+});

@@ -87,11 +87,17 @@ export class PostgresInbox implements InboxStore {
       limit,
     ]);
     const now = rows.find(({ key }) => key === null);
-    const keys = rows.filter((row) => row !== now).map(({ key }) => String(key));
+    const keysOf = (isBulk: boolean) =>
+      rows.filter((row) => row.isBulk === isBulk).map(({ key }) => String(key));
     if (now?.hasRowSecurity === true && this.#writer.runtime.clock.now() >= this.#checksPoliciesAt)
       await this.exists();
-    const hasGap = now?.hasGap === true || now?.server !== server || keys.length === limit;
-    return { keys, cursor: `${now?.snapshot} ${now?.server}`, hasGap };
+    const hasGap = now?.hasGap === true || now?.server !== server || rows.length > limit;
+    return {
+      keys: keysOf(false),
+      bulkKeys: keysOf(true),
+      cursor: `${now?.snapshot} ${now?.server}`,
+      hasGap,
+    };
   }
 
   async sweep(prefix: string, start: string, limit: number): Promise<SweptKeys> {
@@ -184,7 +190,7 @@ export class PostgresInbox implements InboxStore {
         all.map(({ attempts }) => attempts),
         all.map(({ unended }) => unended),
         all.map(({ error }) => error),
-        all.map(({ dueInMs }) => dueInMs),
+        all.map(({ dueInMs, rests }) => (rests ? -1 : dueInMs)),
         all.map(({ end = "" }) => end),
       ];
       const hasRejection = all.some(({ end }) => end === "rejected");

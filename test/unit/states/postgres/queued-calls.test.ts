@@ -2,8 +2,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { Rejected } from "../../../../src/errors.ts";
 import { AttemptRunner } from "../../../../src/states/attempt-runner.ts";
-import { againIn } from "../../../../src/states/inbox/call-rules.ts";
 import { CallSender } from "../../../../src/states/inbox/call-sender.ts";
+import { KeyRunner } from "../../../../src/states/inbox/key-runner.ts";
 import { QueuedAttempts } from "../../../../src/states/inbox/queued-attempts.ts";
 import { PostgresInbox } from "../../../../src/store/postgres/inbox/postgres-inbox.ts";
 import { INBOX, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
@@ -234,14 +234,15 @@ describeWithPostgres("queued calls", () => {
     const { start, queue } = await listsDatabase();
     const [first, second] = [await queue("lists/a", "1"), await queue("lists/a", "2")];
     const third = await queue("lists/a", "3");
-    const { send } = CallSender.prototype;
-    const silenced = spyOn(CallSender.prototype, "send").mockResolvedValue(againIn(60_000));
-    atEnd(() => silenced.mockRestore());
+    const silenced = spyOn(KeyRunner.prototype, "add").mockReturnValue();
+    const checks = spyOn(CallSender.prototype, "abandonMovedRequests");
+    for (const spy of [silenced, checks]) atEnd(() => spy.mockRestore());
     const seen: unknown[] = [];
     await start((item) => seen.push(item));
-    const sender = await until(() => silenced.mock.contexts[0]);
+    await until("the node owns the key", () => silenced.mock.calls.length > 0);
+    const sender = checks.mock.contexts.at(-1) as CallSender;
     const request = (key: string, id: string, previousId?: string) =>
-      send.call(sender, key, { id, ageMs: 0, dueInMs: 0, stopped: false }, previousId);
+      sender.send(key, { id, ageMs: 0, dueInMs: 0, stopped: false }, previousId);
     await request("lists/a", second, first);
     for (const key of ["lists/b", "other/a", ""]) await request(key, second);
     const results = await Promise.all(

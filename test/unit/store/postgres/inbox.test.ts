@@ -51,6 +51,38 @@ describeWithPostgres("the inbox on PostgreSQL", () => {
       expect((await inbox.poll(cursor, 3)).hasGap).toBe(true);
   });
 
+  test("a poll tells a large transaction's keys apart, and no backfill hides a later commit", async () => {
+    const server = await sharedPostgres();
+    const { inbox, queue } = await openInbox("bulky", server);
+    const backfill = (calls: number, key: string) =>
+      server.sql(`INSERT INTO bulky_log_inbox (key, message)
+        SELECT 'a/${key}' || n % 20, '1' FROM generate_series(1, ${calls}) AS n`);
+    const { cursor } = await inbox.poll(null, 100);
+    await backfill(20, "small");
+    await queue("a/small1");
+    const first = await inbox.poll(cursor, 100);
+    expect([first.keys, first.bulkKeys.length, first.hasGap]).toEqual([["a/small1"], 19, false]);
+    await backfill(10_001, "large");
+    await queue("a/new");
+    for (const limit of [5, 100])
+      expect(await inbox.poll(first.cursor, limit)).toMatchObject({
+        keys: ["a/new"],
+        hasGap: true,
+      });
+  });
+
+  test("a resting call is due, and shows its cause to a sweep until its row changes", async () => {
+    const { inbox, queue } = await openInbox("rested", await sharedPostgres());
+    const id = await queue("a/1");
+    const waiting = { attempts: 0, unended: 0, error: "no method", dueInMs: 0 };
+    for (const rests of [true, false]) {
+      await inbox.update((await inbox.read(id)) as StoredCall, { ...waiting, rests });
+      const expected = { dueInMs: 0, restsFor: rests ? "no method" : null };
+      expect(await inbox.read(id)).toMatchObject(expected);
+      expect((await inbox.sweep("a/", "a/", 5)).keys).toMatchObject([expected]);
+    }
+  });
+
   test("a commit writes its rows and deletes its calls, or does neither", async () => {
     const server = await sharedPostgres();
     const { store, inbox, queue } = await openInbox("committed", server);

@@ -1,0 +1,112 @@
+import type { Runtime } from "../../runtime/runtime.ts";
+import { CAUSE_CHARACTERS, type StoredCall } from "../../store/inbox-ports.ts";
+
+/** Maximum causes of a prefix that are told apart. All further ones count as one. */
+const MAX_CAUSES = 32;
+const OTHER_CAUSES = -1;
+/** Maximum probes of a cause. There are several, since an operator may discard one. */
+const PROBES = 3;
+/** Maximum milliseconds between two attempts of a probe. */
+export const PROBE_EVERY_MS = 2_000;
+/** A probe that has not been refused for this long has run, moved or been discarded, and another call may replace it. */
+const PROBE_KEPT_MS = 3 * PROBE_EVERY_MS;
+/** A sweep tries this many calls of a refused cause, and ever fewer of the later ones: about 150 of 100,000. */
+const TRIED_PER_SWEEP = 16;
+/** A cause that no sweep has named for this long makes room for others. */
+const CAUSE_KEPT_MS = 900_000;
+
+/** Returns a hash of the reason for which a call rests; 0 if it does not rest. Calls with equal hashes wait for the same change. */
+export function causeOf({ key, restsFor }: Pick<StoredCall, "key" | "restsFor">): number {
+  if (restsFor === null) return 0;
+  // The database counts characters, and a string counts UTF-16 units. So cut both kinds of text in the same way.
+  const text = restsFor.slice(0, CAUSE_CHARACTERS).toWellFormed();
+  return Bun.hash.crc32(text.replaceAll(JSON.stringify(key), "")) || 1;
+}
+
+interface Cause {
+  /** What the last attempt of such a call has shown on this node. */
+  state: "untried" | "refused" | "outdated" | "accepted";
+  /** The time of each probe's last refusal, by key. */
+  readonly probes: Map<string, number>;
+  /** Number of keys that the current sweep has named, and the last of them. */
+  swept: number;
+  lastKey: string;
+  usedAt: number;
+}
+
+/** Decides which resting calls an owner tries. Its memory does not grow with their number. */
+export class RestingCalls {
+  /** Called when a prefix's resting calls may be able to run, and a sweep must name them. */
+  onCauseGone: (prefix: string) => void = () => {};
+  readonly #byPrefix = new Map<string, Map<number, Cause>>();
+
+  constructor(private readonly runtime: Pick<Runtime, "clock" | "random">) {}
+
+  /**
+   * Whether to try a key that a sweep has named. A few calls of a refused cause are tried too, since equal errors do
+   * not prove that the same change repairs them, as with invalid arguments.
+   */
+  admits(prefix: string, hash: number, key: string): boolean {
+    if (hash === 0) return true;
+    const cause = this.#get(prefix, hash);
+    cause.swept = key > cause.lastKey ? cause.swept + 1 : 1;
+    cause.lastKey = key;
+    if (cause.state === "outdated" || cause.state === "accepted") return true;
+    return this.runtime.random.next() * cause.swept < TRIED_PER_SWEEP;
+  }
+
+  isRefused(prefix: string, hash: number): boolean {
+    return hash !== 0 && this.#get(prefix, hash).state === "refused";
+  }
+
+  /** Records a refusal. Returns whether the key is one of the cause's probes, and must be tried again. */
+  onRefused(prefix: string, hash: number, key: string): boolean {
+    const cause = this.#get(prefix, hash);
+    const { probes, usedAt: now } = cause;
+    cause.state = "refused";
+    for (const [probe, at] of probes) if (now - at > PROBE_KEPT_MS) probes.delete(probe);
+    if (probes.size < PROBES || probes.has(key)) probes.set(key, now);
+    return probes.has(key);
+  }
+
+  /** Records that a call that rested for this cause has reached its handler. */
+  onAccepted(prefix: string, hash: number): void {
+    if (hash === 0 || this.#get(prefix, hash).state === "accepted") return;
+    this.#end(prefix, hash, "accepted");
+    this.onCauseGone(prefix);
+  }
+
+  /**
+   * Records that such a call now rests for another cause. The next sweep tries them all. None is requested, since an
+   * error that differs each time would cause sweeps without a pause.
+   */
+  onOutdated(prefix: string, hash: number): void {
+    if (hash !== 0) this.#end(prefix, hash, "outdated");
+  }
+
+  #end(prefix: string, hash: number, state: "outdated" | "accepted"): void {
+    const cause = this.#get(prefix, hash);
+    cause.state = state;
+    cause.probes.clear();
+  }
+
+  #get(prefix: string, hash: number): Cause {
+    const now = this.runtime.clock.now();
+    const causes = this.#byPrefix.get(prefix) ?? new Map<number, Cause>();
+    this.#byPrefix.set(prefix, causes);
+    if (!causes.has(hash))
+      for (const [each, { usedAt }] of causes)
+        if (now - usedAt > CAUSE_KEPT_MS) causes.delete(each);
+    const name = causes.has(hash) || causes.size < MAX_CAUSES ? hash : OTHER_CAUSES;
+    const cause = causes.get(name) ?? {
+      state: "untried",
+      probes: new Map(),
+      swept: 0,
+      lastKey: "",
+      usedAt: now,
+    };
+    cause.usedAt = now;
+    causes.set(name, cause);
+    return cause;
+  }
+}

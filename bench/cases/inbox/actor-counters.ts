@@ -1,7 +1,10 @@
 import { $ } from "bun";
 import { createClient, type HedgerowClient } from "../../../src/client/index.ts";
 import { MemoryLimit, missingForMemoryLimits } from "../../../test/kit/memory-limit.ts";
-import type { Settings } from "../../../test/kit/postgres/server.ts";
+import type { PostgresServer, Settings } from "../../../test/kit/postgres/server.ts";
+import type { Release } from "../../../test/kit/released.ts";
+import { TcpProxy } from "../../../test/kit/tcp-proxy.ts";
+import { MISSING_FOR_NETWORKS, Network } from "../../../test/process/faults/network.ts";
 import { Cluster, freePlaces, type Node, type Place } from "../../../test/process/processes.ts";
 import { NotHere } from "../../harness/harness.ts";
 import { repository, waitUntil } from "../../harness/processes.ts";
@@ -22,25 +25,39 @@ export interface ActorOptions {
   readonly postgres?: Settings;
   /** Each node's memory limit. Default: none. */
   readonly limitMib?: number;
+  /** Default: `PODS`. */
+  readonly pods?: number;
+  /** The nodes' release. Default: today's. The services always have today's client. */
+  readonly release?: Release;
+  /** Whether each pod has a network namespace, which `cutLink` needs. Default false. */
+  readonly hasNetwork?: boolean;
 }
 
-/** Counters as actors, on three nodes with an inbox. */
+/** Counters as actors, on nodes with an inbox. */
 export class ActorCounters extends Counters {
   readonly #limits: MemoryLimit[] = [];
   #nodes: readonly Node[] = [];
+  #services: readonly Bun.Subprocess[] = [];
   #clients: readonly HedgerowClient[] = [];
 
   /** Resolves when a first queued call is stored. */
-  static async start({ postgres, limitMib }: ActorOptions = {}): Promise<ActorCounters> {
-    const binary = await buildBinary(repository);
+  static async start(options: ActorOptions = {}): Promise<ActorCounters> {
+    const { postgres, limitMib, pods = PODS, release, hasNetwork = false } = options;
+    if (hasNetwork && MISSING_FOR_NETWORKS !== null) throw new NotHere(MISSING_FOR_NETWORKS);
+    const binary = await (release?.binary() ?? buildBinary(repository));
     await using stack = new AsyncDisposableStack();
     const server = await startPostgres(postgres);
     const counters = stack.use(new ActorCounters(server));
     const store = ["--store", server.url];
     await server.sql(await $`${binary} schema print ${store}`.text());
     await server.sql(await $`${binary} schema inbox ${COUNTERS} call_counter ${store}`.text());
-    const flags = [...store, "--attach", "--shards", `${SHARDS}`, "--state-prefix", COUNTERS];
-    const places = freePlaces(PODS).map((place) => counters.#limit(place, limitMib));
+    const { url, places } = hasNetwork
+      ? await counters.#makeNetwork(server, pods)
+      : {
+          url: server.url,
+          places: freePlaces(pods).map((each) => counters.#limit(each, limitMib)),
+        };
+    const flags = ["--store", url, "--attach", "--shards", `${SHARDS}`, "--state-prefix", COUNTERS];
     const cluster = await Cluster.start({ binary, flags, places, lease: LEASE });
     counters.#nodes = counters.resources.use(cluster).nodes;
     counters.#clients = cluster.nodes.map(({ url }) => createClient({ addresses: url }));
@@ -83,6 +100,37 @@ export class ActorCounters extends Counters {
       FROM generate_series(${first}::integer, ${this.calls - 1}::integer) AS n`;
   }
 
+  /** Starts a service with the method `late` in each pod, and stops the old ones. */
+  async rollOut(): Promise<void> {
+    const old = this.#services;
+    await this.#startServices("next");
+    for (const service of old) service.kill("SIGTERM");
+    await Promise.all(old.map(({ exited }) => exited));
+  }
+
+  /** Drops all packets between the drainer and one other node. Returns a function that says whether that node owns a key. */
+  async cutLink(): Promise<(key: string) => Promise<boolean>> {
+    const [drainer, , victim] = this.#nodes as [Node, Node, Node];
+    const drains = () => drainer.stderr.includes("draining the inbox");
+    await waitUntil(
+      "the first node drains",
+      GIVE_UP_MS,
+      afterPause(async () => drains()),
+    );
+    const hostOf = ({ address }: Node) => address.split(":")[0] as string;
+    // A route through an address that nobody has loses the packets in silence.
+    const nowhere = hostOf(drainer).replace(/\d+$/, "250");
+    for (const [from, to] of [
+      [drainer, victim],
+      [victim, drainer],
+    ] as const)
+      await $`${from.place.within ?? []} ip route add ${hostOf(to)} via ${nowhere}`;
+    return async (key) => {
+      const answer = await victim.call<{ token?: string }>("Owner", { key });
+      return answer.ok && Boolean(answer.value.token);
+    };
+  }
+
   protected async readStoredSum(): Promise<number> {
     const [{ sum }] = await this.pool`
       SELECT sum((value::json ->> 'count')::integer)
@@ -92,14 +140,27 @@ export class ActorCounters extends Counters {
   }
 
   /** Resolves when each service owns keys. */
-  async #startServices(): Promise<void> {
+  async #startServices(version = "first"): Promise<void> {
     const service = await buildService(repository);
-    for (const { url } of this.#nodes) this.startHandlers([...service, url]);
+    this.#services = this.#nodes.map(({ url, place }) => {
+      // A memory limit is only for the node.
+      const within = this.#limits.length === 0 ? (place.within ?? []) : [];
+      return this.startHandlers([...within, ...service, url, version]);
+    });
     const allOwnKeys = async (): Promise<boolean> => {
       const shards = JSON.stringify(await this.#nodes[0]?.call("Shards", {}));
       return this.#nodes.every(({ address }) => shards.includes(`"${address}"`));
     };
     await waitUntil("each service owns keys", GIVE_UP_MS, afterPause(allOwnKeys));
+  }
+
+  async #makeNetwork(
+    server: PostgresServer,
+    pods: number,
+  ): Promise<{ url: string; places: Place[] }> {
+    const network = this.resources.use(await Network.make(pods));
+    const relay = this.resources.use(await TcpProxy.before(server.host, network.storeAddress));
+    return { url: server.url.replace(server.host, relay.host), places: network.places };
   }
 
   #limit(place: Place, mib: number | undefined): Place {

@@ -23,7 +23,7 @@ interface BacklogShape {
   readonly hasOpenTransaction?: boolean;
 }
 
-function contenderOf(name: string, measure: () => Promise<Sample>): Contender {
+export function contenderOf(name: string, measure: () => Promise<Sample>): Contender {
   return { name, role: "ours", start: async () => ({ measure, async [Symbol.asyncDispose]() {} }) };
 }
 
@@ -64,7 +64,7 @@ function pagesCase(title: string, shape: BacklogShape): Case {
   };
 }
 
-/** Calls of a method that the services lack all go on waiting, and the drainer must return to each of their keys. */
+/** Calls of a method that the services lack all go on waiting. */
 async function measureMemory(method: "add" | "missing"): Promise<Sample> {
   await using counters = await ActorCounters.start({ limitMib: MANIFEST_LIMIT_MIB });
   const idleMib = counters.peakMib;
@@ -74,7 +74,7 @@ async function measureMemory(method: "add" | "missing"): Promise<Sample> {
   await Bun.sleep(MEMORY_MS / 2);
   const [{ count }] = await counters.pool`SELECT count(*) FROM logtable_inbox WHERE error IS NULL`;
   const tried = WAITING_KEYS - Number(count);
-  if (tried === 0) throw new Error("the drainer has tried no call");
+  if (tried === 0) throw new Error("the nodes have tried no call");
   return { peakMib: counters.peakMib, halfwayMib, idleMib, tried };
 }
 

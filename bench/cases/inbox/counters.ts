@@ -47,7 +47,7 @@ export abstract class Counters implements AsyncDisposable {
     return this.resources.disposeAsync();
   }
 
-  protected startHandlers(command: string[]): void {
+  protected startHandlers(command: string[]): Bun.Subprocess {
     const child = Bun.spawn(command, { stdin: "ignore", stderr: "inherit" });
     track(child);
     this.resources.defer(() => killProcess(child));
@@ -55,5 +55,6 @@ export abstract class Counters implements AsyncDisposable {
       const [call, time] = line.split(" ");
       this.starts.set(Number(call), Number(time));
     });
+    return child;
   }
 }

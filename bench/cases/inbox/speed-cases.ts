@@ -1,6 +1,7 @@
-// Queued calls beside direct calls with an id, and beside graphile-worker. Each contender has its own PostgreSQL.
+// Queued calls beside those of 0.10.0, beside direct calls with an id, and beside graphile-worker. Each contender has its own PostgreSQL.
+import { RELEASE_30618175 } from "../../../test/kit/released.ts";
 import type { Case, Contender, Sample, Target } from "../../harness/harness.ts";
-import { atLeastOf, atMost, atMostTimes } from "../../harness/targets.ts";
+import { atLeastOf, atMost, atMostTimes, timesAsFast } from "../../harness/targets.ts";
 import { forEachConcurrently, quantileOf } from "../postgres/state-cluster.ts";
 import { ActorCounters } from "./actor-counters.ts";
 import { COUNTERS, type Counters, now } from "./counters.ts";
@@ -8,6 +9,9 @@ import { GraphileCounters } from "./graphile-counters.ts";
 
 const QUEUED = "queued";
 const DIRECT = "direct, with an id";
+const OLDER = "queued, on 0.10.0";
+/** Share of that release's speed that queued calls must keep. */
+const KEPT = 0.95;
 const KEYS = 1_000;
 /** A round of the throughput has this many calls for each of its `--seconds`. */
 const CALLS_PER_SECOND = 1_500;
@@ -57,6 +61,7 @@ function directCaller(counters: ActorCounters): Caller {
 
 const CALLERS = {
   [QUEUED]: async () => queueingCaller(await ActorCounters.start()),
+  [OLDER]: async () => queueingCaller(await ActorCounters.start({ release: RELEASE_30618175 })),
   [DIRECT]: async () => directCaller(await ActorCounters.start()),
   "graphile-worker": async () => queueingCaller(await GraphileCounters.start({ isOrdered: false })),
   "graphile-worker, a queue for each key": async () =>
@@ -94,7 +99,7 @@ function throughputCase(callers: number): Case {
     startsTogether: true,
     baseline: DIRECT,
     contenders: contendersOf(measure),
-    targets: [atLeastOf(QUEUED, 1, DIRECT)],
+    targets: [atLeastOf(QUEUED, 1, DIRECT), atLeastOf(QUEUED, KEPT, OLDER)],
   };
 }
 
@@ -114,7 +119,7 @@ function latencyCase(title: string, timeCalls: TimeCalls, target: Target): Case 
     startsTogether: true,
     baseline: DIRECT,
     contenders: contendersOf(measure),
-    targets: [target],
+    targets: [target, timesAsFast(QUEUED, KEPT, OLDER, "p50Ms")],
   };
 }
 

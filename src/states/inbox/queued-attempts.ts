@@ -116,8 +116,11 @@ export class QueuedAttempts {
     if (read?.key !== key || read.stopped || previous !== null) return againIn(0);
     if (read.dueInMs > 0) return againIn(Math.min(read.dueInMs, WAIT_MS.max));
 
+    // A row that rests or has no pause has already got back its counts from before its last attempt.
     const isExcused =
       read.unended > 0 &&
+      read.overdueMs > 0 &&
+      read.restsFor === null &&
       outages.haveInterrupted(key, read.overdueMs + maxCrashPauseMs(read.attempts));
     const call = isExcused ? { ...read, unended: read.unended - 1 } : read;
     const row = new CallRow(inbox, call);

@@ -127,7 +127,7 @@ export class QueuedAttempts {
     if (hasUsedAllAttempts(call))
       return await this.#fail(row, call, unendedMessageOf(key, call.error ?? ""));
     const refusal = this.#refusalOf(prefix, key, loaded);
-    if (refusal !== null) return await this.#rest(prefix, row, refusal);
+    if (refusal !== null) return await this.#rest(prefix, row, refusal, "node");
     try {
       const stored = (await dueAlarms.runInTurn(turn, prefix, loaded)) ? await load() : loaded;
       return await this.#attempt({ turn, prefix, row, stored, since });
@@ -202,7 +202,7 @@ export class QueuedAttempts {
     hasEnded = true;
     turn.enterStage("commit");
     const refusal = lastingRefusalOf(end);
-    if (refusal !== null) return await this.#rest(prefix, row, refusal);
+    if (refusal !== null) return await this.#rest(prefix, row, refusal, "service");
     if (end.kind !== "uncounted") this.resting.onAccepted(prefix, causeOf(row.call));
     const recorded = this.#record(attempt, end, isProbe ? begun : row.progress).catch(
       (error: unknown) => {
@@ -345,7 +345,12 @@ export class QueuedAttempts {
   }
 
   /** Restores the call's counts from before the attempt. Writes nothing if the row already rests for this reason. */
-  async #rest(prefix: string, row: CallRow, refusal: HedgerowError): Promise<CallResult> {
+  async #rest(
+    prefix: string,
+    row: CallRow,
+    refusal: HedgerowError,
+    by: "node" | "service",
+  ): Promise<CallResult> {
     const { call } = row;
     const progress = restingProgress(call, refusal.message);
     const [before, cause] = [causeOf(call), causeOf({ key: call.key, restsFor: progress.error })];
@@ -354,7 +359,7 @@ export class QueuedAttempts {
     if ((row.progress !== call || cause !== before) && !(await row.write(progress)))
       return againIn(0);
     if (cause !== before) this.resting.onOutdated(prefix, before);
-    if (this.resting.onRefused(prefix, cause, call.key))
+    if (this.resting.onRefused(prefix, cause, call.key, by))
       return againIn(Math.min(waitMsOf(call), PROBE_EVERY_MS));
     return { ...againIn(waitMsOf(call)), isResting: true };
   }

@@ -24,8 +24,8 @@ export function causeOf({ key, restsFor }: Pick<StoredCall, "key" | "restsFor">)
 }
 
 interface Cause {
-  /** What the last attempt of such a call has shown on this node. */
-  state: "untried" | "refused" | "outdated" | "accepted";
+  /** What the last attempt of such a call has shown on this node. "held" is a refusal by the node itself. */
+  state: "untried" | "held" | "refused" | "outdated" | "accepted";
   /** The time of each probe's last refusal, by key. */
   readonly probes: Map<string, number>;
   /** Number of keys that the current sweep has named, and the last of them. */
@@ -55,15 +55,16 @@ export class RestingCalls {
     return this.runtime.random.next() * cause.swept < TRIED_PER_SWEEP;
   }
 
+  /** Whether the service has refused the last attempt with this cause, and will probably refuse the next. */
   isRefused(prefix: string, hash: number): boolean {
     return hash !== 0 && this.#get(prefix, hash).state === "refused";
   }
 
   /** Records a refusal. Returns whether the key is one of the cause's probes, and must be tried again. */
-  onRefused(prefix: string, hash: number, key: string): boolean {
+  onRefused(prefix: string, hash: number, key: string, by: "node" | "service"): boolean {
     const cause = this.#get(prefix, hash);
     const { probes, usedAt: now } = cause;
-    cause.state = "refused";
+    cause.state = by === "service" ? "refused" : "held";
     for (const [probe, at] of probes) if (now - at > PROBE_KEPT_MS) probes.delete(probe);
     if (probes.size < PROBES || probes.has(key)) probes.set(key, now);
     return probes.has(key);

@@ -165,7 +165,7 @@ export class InboxTwin {
     this.counts.tries++;
     if (!this.methods.has(row.method)) {
       row.restsFor = missingText(row.method);
-      const isProbe = resting.onRefused(PREFIX, causeOf({ key, ...row }), key);
+      const isProbe = resting.onRefused(PREFIX, causeOf({ key, ...row }), key, "service");
       return { ...againIn(PROBE_EVERY_MS), isResting: !isProbe };
     }
     const ms = this.hung.has(this.ownerOf(key)) ? Infinity : (this.options.handlerMs ?? 100);

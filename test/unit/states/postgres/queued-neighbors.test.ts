@@ -75,6 +75,18 @@ describeWithPostgres("queued calls beside others", () => {
     await drained();
   });
 
+  test("a call that the node itself has held back is stored before its handler runs, so a crash counts", async () => {
+    const { start, queue, rows, rowWith, drained } = await listsDatabase();
+    const seen: unknown[] = [];
+    const node = await start(async () => seen.push(...(await rows())));
+    await node.put("lists/a", '{"items":[],"__hedgerow_version":2}');
+    await queue("lists/a", "1");
+    await rowWith("error");
+    await node.put("lists/a", '{"items":[]}');
+    await drained();
+    expect(seen).toMatchObject([{ unended: 1 }]);
+  });
+
   test("the limit of alarms also bounds queued calls, and needs no alarm handler", async () => {
     const { url, service, drained } = await listsDatabase();
     let [running, most] = [0, 0];

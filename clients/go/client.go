@@ -191,7 +191,7 @@ func (config Config) check() error {
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {
 	if call := c.programWork.on(goroutineID()); call != nil {
-		call.hasClosedClient.Store(true)
+		call.onClose()
 		c.beginClose() // before the work returns
 		go c.closeOnce.Do(c.closeInOrder)
 	} else {

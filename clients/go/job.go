@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
@@ -59,12 +60,14 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	// limit ends at the job's timeout, or when its lock is lost. Unlike jobCtx, it does not end with the schedule.
 	limit, endLimit := run.Held.claim.bind(context.Background())
 	defer endLimit(nil)
-	call := &workCall{}
+	// Whether the job's Close has ended the schedule. A later Close may be the job's response to the program's shutdown.
+	var hasClosed atomic.Bool
+	call := &workCall{onClose: func() { hasClosed.CompareAndSwap(false, !s.hasEnded()) }}
 	// Closed when the schedule has ended, if the job has a grace.
 	hasGrace := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {
 		grace := s.grace
-		if s.wasEndedBy(ctx, call) {
+		if hasClosed.Load() || s.wasCanceledBy(ctx, call) {
 			grace = max(grace, minJobGrace)
 		}
 		if grace > 0 {
@@ -125,12 +128,11 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 // hasEnded reports whether the schedule has ended. The context of its loop follows a moment later.
 func (s *schedule) hasEnded() bool { return s.caller.Err() != nil || s.client.closeBegun.Err() != nil }
 
-// wasEndedBy reports whether this call of the job has ended ctx, the context of the schedule's loop. Only a function of
-// context.AfterFunc for ctx may call it.
-func (s *schedule) wasEndedBy(ctx context.Context, call *workCall) bool {
+// wasCanceledBy reports whether this call of the job has canceled ctx, the context of the schedule's loop. Only a function
+// of context.AfterFunc for ctx may call it.
+func (s *schedule) wasCanceledBy(ctx context.Context, call *workCall) bool {
 	// If ctx belongs to a lock, the job's goroutine may only have been the first to notice its loss.
-	hasCanceled := s.client.programWork.on(creatorID()) == call && !errors.Is(context.Cause(ctx), ErrClaimLost)
-	return hasCanceled || call.hasClosedClient.Load()
+	return s.client.programWork.on(creatorID()) == call && !errors.Is(context.Cause(ctx), ErrClaimLost)
 }
 
 // awaitSignaledJob waits for a job whose context has ended, and reports whether the job has returned. It gives up

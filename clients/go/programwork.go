@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync"
-	"sync/atomic"
 )
 
 // programWork knows the goroutines that run the jobs, tasks and handlers of a client. Close waits for them, so one that
@@ -16,10 +15,13 @@ type programWork struct {
 }
 
 // workCall is one call of a job, task or handler.
-type workCall struct{ hasClosedClient atomic.Bool }
+type workCall struct {
+	// Called when the work calls Close, before the client begins to close.
+	onClose func()
+}
 
 // run calls work, and marks the calling goroutine meanwhile.
-func (w *programWork) run(work func()) { w.runAs(&workCall{}, work) }
+func (w *programWork) run(work func()) { w.runAs(&workCall{onClose: func() {}}, work) }
 
 func (w *programWork) runAs(call *workCall, work func()) {
 	id := goroutineID()

@@ -41,6 +41,7 @@ func (p *ruleProgram) runWord(verb, argument string, client *hedgerow.Client) er
 		select {
 		case <-p.flag:
 		case <-p.tasks.Done():
+			p.signal() // waits until the derived contexts have ended too, since the manual's programs have only one context
 		}
 	case "endAll":
 		p.endAll()

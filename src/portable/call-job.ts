@@ -73,16 +73,12 @@ export async function callJob(
     token: held.token,
     signal: checkOnRead(signal, () => held.signal.aborted),
   };
-  let hasEndedSchedule = false;
-  const hasEndedItself = () => hasEndedSchedule || work?.wasStoppedBy(scheduled) === true;
+  let ownGraceMs = graceMs;
   waits.spareJob(signal);
   once(stopping, () => {
-    // This runs within the call that ends the schedule.
-    hasEndedSchedule = !closing.aborted && work?.isCalledBy(scheduled) === true;
-    after(graceMs, () => {
-      if (graceMs < MIN_GRACE_MS && hasEndedItself()) after(MIN_GRACE_MS - graceMs, interrupt);
-      else interrupt();
-    });
+    // This runs within the call that ends the schedule or stops the process.
+    if (work?.isCalledBy(scheduled)) ownGraceMs = Math.max(graceMs, MIN_GRACE_MS);
+    after(ownGraceMs, interrupt);
   });
   once(held.signal, () => {
     abort(held.signal.reason, null);
@@ -103,7 +99,7 @@ export async function callJob(
   call().then(
     () => {
       // The job may have returned early for the program's shutdown, before the timer of its grace could run.
-      const isInterrupted = stopping.aborted && graceMs === 0 && !hasEndedItself();
+      const isInterrupted = stopping.aborted && ownGraceMs === 0;
       settle(isInterrupted ? interruptedResult(stopping.reason) : { outcome: "ok" });
     },
     (error: unknown) => settle(isStopping() ? interruptedResult(error) : failedResult(error)),

@@ -9,8 +9,6 @@ export class ProgramWork {
   readonly #tag = new StackTag();
   /** The tag of each attempt's job. */
   readonly #jobTags = new WeakMap<ScheduledRun, StackTag>();
-  /** The digits of the tags whose work has awaited the stop. */
-  readonly #stoppers = new Set<string>();
 
   /** Calls `work`. `keep` gets the result of async work before any other code runs, for example to copy a buffer. */
   run<T>(work: () => T, keep?: (result: Awaited<T>) => Awaited<T>): T {
@@ -22,7 +20,7 @@ export class ProgramWork {
     return (argument) => this.run(() => work(argument));
   }
 
-  /** The same for a job, which `isCalledBy` and `wasStoppedBy` can then tell from other work. */
+  /** The same for a job, which `isCalledBy` can then tell from other work. */
   wrapJob(job: ScheduledJob): ScheduledJob {
     const tag = new StackTag();
     return (run) => {
@@ -36,17 +34,9 @@ export class ProgramWork {
     return this.#jobTags.get(run)?.isCaller === true;
   }
 
-  /** Whether the job of this attempt has awaited the stop. That is known before the first timer of the stop can fire. */
-  wasStoppedBy(run: ScheduledRun): boolean {
-    const tag = this.#jobTags.get(run);
-    return tag !== undefined && this.#stoppers.has(tag.digits);
-  }
-
   /** Resolves with `stopped`, or at once if this work awaits the caller. */
   async awaitStop(stopped: Promise<void>): Promise<void> {
     await null; // the callers reach their awaits
-    const callers = awaitingTags();
-    if (!callers.includes(this.#tag.digits)) return await stopped;
-    for (const caller of callers) this.#stoppers.add(caller);
+    if (!awaitingTags().includes(this.#tag.digits)) await stopped;
   }
 }

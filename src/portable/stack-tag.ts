@@ -27,8 +27,8 @@ function unchanged<T>(result: T): T {
 }
 
 /**
- * Marks work, so that the code which it calls can tell that it belongs to this work. The async stack trace follows `await`
- * and `Promise.all`, but not `then` or a timer. So a tag that is found is certain, and one that is missing is not.
+ * Marks work. The code that the work calls then finds the tag in its async stack trace. That trace follows `await` and
+ * `Promise.all`, but not `then` or a timer. So a tag that is found is certain, and one that is missing is not.
  */
 export class StackTag {
   /** The tag's number, without its leading 1. The first tag of a process has no digits, and so costs least. */

@@ -182,6 +182,15 @@ export const STUCK_WORK: readonly Case[] = [
     ],
   })),
   {
+    name: "a job that closes its client because the program has ended its schedule is interrupted",
+    steps: [
+      running("report", { script: "awaitFlag close" }),
+      [{ passMs: 500 }, { call: "run", script: "endAll flag" }],
+      reported("report", "interrupted", about(0)),
+      { returns: null },
+    ],
+  },
+  {
     name: "a job with a grace that fails just after close has begun has failed",
     steps: [
       running("report", { script: "sleep:600 fail", graceMs: 30_000 }),

@@ -74,8 +74,8 @@ export class Schedules {
   readonly #declared = new Map<string, readonly LocalSchedule[]>();
   readonly #abandoned: AbandonedHandlers;
   readonly #stopping = new AbortController();
-  /** Aborts when the program's own schedules end for a stop. Clients may still be served for a while. */
-  readonly #closing = new AbortController();
+  /** Aborts when the program's own schedules end for a stop. The node may still serve for a while, so no job counts as stuck yet. */
+  readonly #ownEnded = new AbortController();
 
   constructor(private readonly options: SchedulesOptions) {
     const { runtime, logger, locks, log, lockRows } = options;
@@ -142,7 +142,7 @@ export class Schedules {
       definition,
       job: (run) => runTask(this.#abandoned, `schedule ${name}`, run.signal, () => job(run)),
       stopping: end.signal,
-      closing: this.#closing.signal,
+      closing: this.#stopping.signal,
       waits: this.options.waits,
       work,
       shutdown: this.options.shutdown,
@@ -154,19 +154,19 @@ export class Schedules {
     if (name === "") this.monitor.log(name, ["warn", EMPTY_NAME, {}]);
     if (earlier.length > 0) this.monitor.log(name, ["warn", DECLARED_TWICE, { waiting: cron }]);
     else this.#startWorker(schedule);
-    const { closing } = schedule;
-    const unfollow = onAbort(closing, () => end.abort(closing.reason));
+    const { signal: ownEnded } = this.#ownEnded;
+    const unfollow = onAbort(ownEnded, () => end.abort(ownEnded.reason));
     onAbort(end.signal, () => {
       unfollow();
       this.#remove(schedule);
     });
-    if (closing.aborted) end.abort(closing.reason);
+    if (ownEnded.aborted) end.abort(ownEnded.reason);
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
   /** Begins no further attempt of the program's own schedules, and signals their running jobs after their `graceMs`. */
   endOwn(): void {
-    this.#closing.abort(new HedgerowError("stopped", "the node is stopping"));
+    this.#ownEnded.abort(new HedgerowError("stopped", "the node is stopping"));
   }
 
   /**
@@ -175,7 +175,7 @@ export class Schedules {
    */
   stop(): Promise<void> | null {
     this.endOwn();
-    this.#stopping.abort(this.#closing.signal.reason);
+    this.#stopping.abort(this.#ownEnded.signal.reason);
     const limitMs = Math.max(MIN_GRACE_MS, this.graceMs) + LINGER_MS + RECORD_MS;
     const work = [...this.#workers.values(), ...this.clients.polls];
     return untilEnded(this.options.runtime.clock, work, limitMs);
@@ -197,7 +197,7 @@ export class Schedules {
     const [next, ...later] = all.filter((each) => each !== schedule);
     if (next === undefined) return void this.#declared.delete(name);
     this.#declared.set(name, [next, ...later]);
-    if (next !== all[0] && !this.#closing.signal.aborted) this.#startWorker(next);
+    if (next !== all[0] && !this.#ownEnded.signal.aborted) this.#startWorker(next);
   }
 
   #startWorker(schedule: LocalSchedule): void {

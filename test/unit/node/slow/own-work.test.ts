@@ -166,6 +166,17 @@ test("a stuck job ends no wait of a job within its grace", async () => {
   expect(outcomes).toEqual(["ok", "interrupted"]);
 });
 
+test("while a node serves for its shutdown delay, a slow job ends no wait of the program", async () => {
+  const { own } = await startTwo({ http: { listen: "127.0.0.1:0", shutdownDelayMs: 4_500 } });
+  const mayReturn = Promise.withResolvers<void>();
+  await run(own, "slow", () => () => mayReturn.promise);
+  const watched = Array.fromAsync(own.watch("k")).catch(() => "ended");
+  const stopped = own.stop();
+  expect(await Promise.race([watched, Bun.sleep(3_500)])).toBeUndefined();
+  mayReturn.resolve();
+  await stopped;
+});
+
 test("a task that awaits the stop of another node waits for that node's task", async () => {
   const { own, other } = await startTwo();
   const [begun, holders] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
@@ -205,6 +216,15 @@ test("a job that awaits the stop of its node is ok", async () => {
     "ok",
     0,
   ]);
+});
+
+test("a job that starts the stop of its node as its last step is ok", async () => {
+  const { own, other } = await startTwo();
+  await run(own, "last", () => async () => {
+    await Bun.sleep(1);
+    void own.stop();
+  });
+  expect(await outcomeOf(other, "last")).toBe("ok");
 });
 
 test("a stop that a job starts without awaiting it resolves only after that job's outcome is stored", async () => {

@@ -213,6 +213,7 @@ export class ClusteredServer {
   async #recoverFromGap(): Promise<void> {
     // The servers may have missed each other's heartbeats, and `fetchSockets` would leave them out.
     this.#heartbeats.greetAgain();
+    this.#listening?.roster.onGreetingAfterGap();
     try {
       await this.settings.onGap?.();
     } catch (error) {

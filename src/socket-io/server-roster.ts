@@ -5,10 +5,12 @@ import { MESSAGE_TYPE, type ServerMessage, WHOLE_SERVER } from "./server-message
 const SWEEP_INTERVAL_MS = 1_000;
 /** Silence is counted in sweeps. By the clock, a process that was blocked would forget all servers before it reads their heartbeats. */
 const MAX_SILENT_SWEEPS = 10;
-/** Time for the responses to the first greeting. A server may hold its heartbeat back for 250 ms. */
+/** Time for the responses to a greeting. A server may hold its heartbeat back for 250 ms. */
 const ROLL_CALL_MS = 500;
 /** If no node has taken the greeting by then, requests no longer wait for the roll call. */
 const MAX_ROLL_CALL_MS = 5_000;
+/** A roll call counts its time in steps. By the clock, a process that was blocked would end it before it reads the heartbeats. */
+const ROLL_CALL_STEP_MS = 100;
 
 interface RosterEntry {
   /** The server may have missed earlier requests. */
@@ -25,6 +27,8 @@ export class ServerRoster {
   #rollCall: Timer | null = null;
   #sweep: Timer;
   #hasGreeted = false;
+  /** Whether silence has removed a server since the last roll call began. */
+  #hasRemovedSilent = false;
 
   /** `onRemoved` is called when a server has left a namespace, or has ended. */
   constructor(
@@ -36,14 +40,22 @@ export class ServerRoster {
     this.#sweep = this.#scheduleSweep();
   }
 
-  /** Whether this server's greeting has returned from the topic. */
+  /** Whether the last roll call's greeting has returned from the topic. */
   get hasGreeted(): boolean {
     return this.#hasGreeted;
   }
 
   onGreetingReturned(): void {
-    if (!this.#hasGreeted && this.#rollCall !== null) this.#endRollCallAfter(ROLL_CALL_MS);
+    if (!this.#hasGreeted) this.#endRollCallAfter(ROLL_CALL_MS);
     this.#hasGreeted = true;
+  }
+
+  /** Begins another roll call if servers were removed for their silence, since the gap may have hidden their heartbeats. */
+  onGreetingAfterGap(): void {
+    if (!this.#hasRemovedSilent) return;
+    this.#hasRemovedSilent = false;
+    this.#hasGreeted = false;
+    this.#endRollCallAfter(MAX_ROLL_CALL_MS);
   }
 
   /** Each message is a sign of life, since 0.10.0 sends no heartbeat soon after a request. */
@@ -84,7 +96,8 @@ export class ServerRoster {
 
   #endRollCallAfter(ms: number): void {
     this.#rollCall?.cancel();
-    this.#rollCall = this.clock.schedule(ms, () => {
+    this.#rollCall = this.clock.schedule(ROLL_CALL_STEP_MS, () => {
+      if (ms > ROLL_CALL_STEP_MS) return this.#endRollCallAfter(ms - ROLL_CALL_STEP_MS);
       this.#rollCall = null;
       this.#rollCallEnded.wakeAll();
     });
@@ -94,8 +107,11 @@ export class ServerRoster {
     return this.clock.schedule(SWEEP_INTERVAL_MS, () => {
       this.#sweep = this.#scheduleSweep();
       for (const [nsp, entries] of this.#servers) {
-        for (const [server, entry] of entries)
-          if (++entry.silentSweeps > MAX_SILENT_SWEEPS) this.#remove(nsp, server);
+        for (const [server, entry] of entries) {
+          if (++entry.silentSweeps <= MAX_SILENT_SWEEPS) continue;
+          this.#hasRemovedSilent = true;
+          this.#remove(nsp, server);
+        }
       }
     });
   }

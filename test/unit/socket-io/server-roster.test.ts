@@ -33,6 +33,33 @@ test("without a node, a request waits for its limit, and after 5 s not at all", 
   expect(await roster.respondersIn("/", 2_500)).toEqual([]);
 });
 
+test.each<[string, (roster: ServerRoster, clock: ManualClock) => void]>([
+  ["is blocked before its greeting returns", (_, clock) => clock.block(6_000)],
+  [
+    "is blocked during the roll call",
+    (roster, clock) => {
+      roster.onGreetingReturned();
+      clock.block(1_000);
+    },
+  ],
+  [
+    "reaches its first node late",
+    (roster, clock) => {
+      clock.pass(8_000);
+      roster.onGreetingReturned();
+    },
+  ],
+])("if a process %s, its request still awaits the servers that run", async (_, begin) => {
+  const { clock, roster } = newRoster();
+  begin(roster, clock);
+  const responders = roster.respondersIn("/", 2_500);
+  await Bun.sleep(0);
+  roster.onGreetingReturned();
+  roster.onMessage("running", HEARTBEAT);
+  clock.pass(500);
+  expect(await responders).toEqual(["running"]);
+});
+
 test("a server is removed after 10 s of silence, but not after a block of this process", () => {
   const { clock, roster, onRemoved } = newRoster();
   roster.onMessage("other", HEARTBEAT);

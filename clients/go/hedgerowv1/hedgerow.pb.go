@@ -15053,7 +15053,7 @@ func (x *ErrorFacts) GetForeignParts() []string {
 
 type CountQueuedCallsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Fills `CountQueuedCallsResponse.problems`, for which the node reads the database's catalog.
+	// Fills `CountQueuedCallsResponse.setup`, for which the node reads the database's catalog.
 	AskProblems   *bool `protobuf:"varint,1,opt,name=ask_problems,json=askProblems,proto3,oneof" json:"ask_problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15104,9 +15104,8 @@ type CountQueuedCallsResponse struct {
 	Prefixes []*QueuedCallCounts `protobuf:"bytes,2,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	// The calls whose keys are under no state prefix of any cluster on these tables. Its `prefix` is empty.
 	Unserved *QueuedCallCounts `protobuf:"bytes,3,opt,name=unserved,proto3" json:"unserved,omitempty"`
-	// How the SQL functions and their grants differ from this node's flag `--inbox`. Empty without `ask_problems`, and on
-	// nodes before 0.11.0.
-	Problems      []*InboxProblem `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"`
+	// Absent without `ask_problems`, and on nodes before 0.11.0.
+	Setup         *InboxSetupReport `protobuf:"bytes,4,opt,name=setup,proto3,oneof" json:"setup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15162,7 +15161,53 @@ func (x *CountQueuedCallsResponse) GetUnserved() *QueuedCallCounts {
 	return nil
 }
 
-func (x *CountQueuedCallsResponse) GetProblems() []*InboxProblem {
+func (x *CountQueuedCallsResponse) GetSetup() *InboxSetupReport {
+	if x != nil {
+		return x.Setup
+	}
+	return nil
+}
+
+// How the SQL functions and their grants differ from a node's flag `--inbox`.
+type InboxSetupReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty if they agree.
+	Problems      []*InboxProblem `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InboxSetupReport) Reset() {
+	*x = InboxSetupReport{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InboxSetupReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InboxSetupReport) ProtoMessage() {}
+
+func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
+func (*InboxSetupReport) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+}
+
+func (x *InboxSetupReport) GetProblems() []*InboxProblem {
 	if x != nil {
 		return x.Problems
 	}
@@ -15184,7 +15229,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15196,7 +15241,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15209,7 +15254,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -15256,7 +15301,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15268,7 +15313,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15281,7 +15326,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -15351,7 +15396,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15363,7 +15408,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15376,7 +15421,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -15426,7 +15471,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15438,7 +15483,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15451,7 +15496,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -15492,7 +15537,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15504,7 +15549,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15517,7 +15562,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -15586,7 +15631,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15598,7 +15643,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15611,7 +15656,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -15654,7 +15699,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15666,7 +15711,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15679,7 +15724,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -15704,17 +15749,17 @@ type DiscardQueuedCallsRequest struct {
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Deletes all calls of the key, including the rejected ones.
 	All bool `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"`
-	// Deletes the calls of `ids` whose keys begin with this text. A node before 0.11.0 refuses such a request.
+	// Deletes the calls of `chosen` whose keys begin with this text. A node before 0.11.0 refuses such a request.
 	Prefix *string `protobuf:"bytes,4,opt,name=prefix,proto3,oneof" json:"prefix,omitempty"`
-	// With `prefix`: the ids of at most 1,000 calls.
-	Ids           []string `protobuf:"bytes,5,rep,name=ids,proto3" json:"ids,omitempty"`
+	// With `prefix`: the calls to delete.
+	Chosen        *QueuedCallIds `protobuf:"bytes,5,opt,name=chosen,proto3,oneof" json:"chosen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15726,7 +15771,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15739,7 +15784,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -15770,7 +15815,53 @@ func (x *DiscardQueuedCallsRequest) GetPrefix() string {
 	return ""
 }
 
-func (x *DiscardQueuedCallsRequest) GetIds() []string {
+func (x *DiscardQueuedCallsRequest) GetChosen() *QueuedCallIds {
+	if x != nil {
+		return x.Chosen
+	}
+	return nil
+}
+
+// Some calls of the inbox.
+type QueuedCallIds struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1,000 UUIDs.
+	Ids           []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueuedCallIds) Reset() {
+	*x = QueuedCallIds{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueuedCallIds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueuedCallIds) ProtoMessage() {}
+
+func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
+func (*QueuedCallIds) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+}
+
+func (x *QueuedCallIds) GetIds() []string {
 	if x != nil {
 		return x.Ids
 	}
@@ -15787,7 +15878,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15799,7 +15890,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15812,7 +15903,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -15835,7 +15926,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15847,7 +15938,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15860,7 +15951,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -17049,12 +17140,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\rforeign_parts\x18\x05 \x03(\tR\fforeignParts\"R\n" +
 	"\x17CountQueuedCallsRequest\x12&\n" +
 	"\fask_problems\x18\x01 \x01(\bH\x00R\vaskProblems\x88\x01\x01B\x0f\n" +
-	"\r_ask_problems\"\xe4\x01\n" +
+	"\r_ask_problems\"\xf1\x01\n" +
 	"\x18CountQueuedCallsResponse\x12\x1b\n" +
 	"\thas_inbox\x18\x01 \x01(\bR\bhasInbox\x129\n" +
 	"\bprefixes\x18\x02 \x03(\v2\x1d.hedgerow.v1.QueuedCallCountsR\bprefixes\x129\n" +
-	"\bunserved\x18\x03 \x01(\v2\x1d.hedgerow.v1.QueuedCallCountsR\bunserved\x125\n" +
-	"\bproblems\x18\x04 \x03(\v2\x19.hedgerow.v1.InboxProblemR\bproblems\"Y\n" +
+	"\bunserved\x18\x03 \x01(\v2\x1d.hedgerow.v1.QueuedCallCountsR\bunserved\x128\n" +
+	"\x05setup\x18\x04 \x01(\v2\x1d.hedgerow.v1.InboxSetupReportH\x00R\x05setup\x88\x01\x01B\b\n" +
+	"\x06_setup\"I\n" +
+	"\x10InboxSetupReport\x125\n" +
+	"\bproblems\x18\x01 \x03(\v2\x19.hedgerow.v1.InboxProblemR\bproblems\"Y\n" +
 	"\fInboxProblem\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\x12\x10\n" +
 	"\x03fix\x18\x02 \x01(\tR\x03fix\x12\x1d\n" +
@@ -17093,14 +17187,17 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"H\n" +
 	"\x18RetryQueuedCallsResponse\x12\x18\n" +
 	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x89\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xbb\x01\n" +
 	"\x19DiscardQueuedCallsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03all\x18\x03 \x01(\bR\x03all\x12\x1b\n" +
-	"\x06prefix\x18\x04 \x01(\tH\x00R\x06prefix\x88\x01\x01\x12\x10\n" +
-	"\x03ids\x18\x05 \x03(\tR\x03idsB\t\n" +
-	"\a_prefix\":\n" +
+	"\x06prefix\x18\x04 \x01(\tH\x00R\x06prefix\x88\x01\x01\x127\n" +
+	"\x06chosen\x18\x05 \x01(\v2\x1a.hedgerow.v1.QueuedCallIdsH\x01R\x06chosen\x88\x01\x01B\t\n" +
+	"\a_prefixB\t\n" +
+	"\a_chosen\"!\n" +
+	"\rQueuedCallIds\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\":\n" +
 	"\x1aDiscardQueuedCallsResponse\x12\x1c\n" +
 	"\tdiscarded\x18\x01 \x01(\rR\tdiscarded\"1\n" +
 	"\vLostRecords\x12\x12\n" +
@@ -17234,7 +17331,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 246)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 248)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -17467,75 +17564,77 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*ErrorFacts)(nil),                 // 228: hedgerow.v1.ErrorFacts
 	(*CountQueuedCallsRequest)(nil),    // 229: hedgerow.v1.CountQueuedCallsRequest
 	(*CountQueuedCallsResponse)(nil),   // 230: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxProblem)(nil),               // 231: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 232: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 233: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 234: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 235: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 236: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 237: hedgerow.v1.RetryQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 238: hedgerow.v1.DiscardQueuedCallsRequest
-	(*DiscardQueuedCallsResponse)(nil), // 239: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 240: hedgerow.v1.LostRecords
-	nil,                                // 241: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 242: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 243: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 244: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 245: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 246: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 247: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 248: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 249: google.protobuf.Duration
+	(*InboxSetupReport)(nil),           // 231: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 232: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 233: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 234: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 235: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 236: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 237: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 238: hedgerow.v1.RetryQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 239: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 240: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 241: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 242: hedgerow.v1.LostRecords
+	nil,                                // 243: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 244: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 245: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 246: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 247: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 248: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 249: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 250: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 251: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	15,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	14,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	9,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	248, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	250, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	5,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	6,   // 6: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	8,   // 7: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	7,   // 8: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	249, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	251, // 9: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	10,  // 10: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	11,  // 11: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	241, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	243, // 12: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	13,  // 13: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	12,  // 14: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	249, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	251, // 15: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	15,  // 16: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	19,  // 17: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	248, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	248, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	250, // 18: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	250, // 19: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	22,  // 20: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	23,  // 21: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	19,  // 22: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	248, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	249, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	248, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	250, // 23: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	251, // 24: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	250, // 25: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 26: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	248, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	248, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	250, // 27: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	250, // 28: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 29: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	248, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	248, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	250, // 30: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	250, // 31: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	31,  // 32: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	248, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	249, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	250, // 33: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	251, // 34: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	31,  // 35: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	36,  // 36: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	248, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	248, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	249, // 39: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	250, // 37: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	250, // 38: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	251, // 39: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	48,  // 40: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	242, // 41: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	244, // 41: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	51,  // 42: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	243, // 43: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	245, // 43: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	53,  // 44: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	244, // 45: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	246, // 45: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	56,  // 46: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	249, // 47: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	251, // 47: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	54,  // 48: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	64,  // 49: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	53,  // 50: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -17544,7 +17643,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	31,  // 53: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	31,  // 54: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	53,  // 55: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	249, // 56: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	251, // 56: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	72,  // 57: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	80,  // 58: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	78,  // 59: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -17557,72 +17656,72 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	69,  // 66: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	74,  // 67: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	80,  // 68: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	249, // 69: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	249, // 70: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	249, // 71: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	249, // 72: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	249, // 73: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	249, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	249, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	249, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	249, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	249, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	249, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	249, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	251, // 69: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	251, // 70: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	251, // 71: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	251, // 72: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	251, // 73: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	251, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	251, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	251, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	251, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	251, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	251, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	251, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	101, // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	101, // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	102, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	102, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	249, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	249, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	248, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	251, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	251, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	250, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	102, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	249, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	251, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	102, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	249, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	251, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	111, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	114, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	245, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	247, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	121, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	122, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	125, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	248, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	250, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
 	128, // 101: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	31,  // 102: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
 	125, // 103: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	131, // 104: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	248, // 105: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	250, // 105: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
 	125, // 106: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
 	125, // 107: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
 	138, // 108: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	248, // 109: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	248, // 110: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	250, // 109: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	250, // 110: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	139, // 111: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	248, // 112: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	248, // 113: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	248, // 114: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	248, // 115: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	250, // 112: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	250, // 113: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	250, // 114: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	250, // 115: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	139, // 116: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	139, // 117: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	248, // 118: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	250, // 118: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
 	139, // 119: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	148, // 120: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
 	138, // 121: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
 	138, // 122: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	249, // 123: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	249, // 124: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	251, // 123: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	251, // 124: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	139, // 125: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	249, // 126: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	251, // 126: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
 	155, // 127: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	249, // 128: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	251, // 128: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	159, // 129: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
 	163, // 130: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	249, // 131: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	251, // 131: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
 	139, // 132: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	167, // 133: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	249, // 134: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	251, // 134: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	169, // 135: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	170, // 136: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	170, // 137: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -17643,29 +17742,29 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	196, // 152: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
 	89,  // 153: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
 	93,  // 154: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	249, // 155: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	251, // 155: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
 	197, // 156: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
 	227, // 157: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
 	199, // 158: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
 	200, // 159: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
 	201, // 160: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
 	202, // 161: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	249, // 162: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	251, // 162: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
 	207, // 163: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
 	208, // 164: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
 	205, // 165: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
 	207, // 166: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	249, // 167: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	249, // 168: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	249, // 169: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	246, // 170: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	251, // 167: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	251, // 168: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	251, // 169: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	248, // 170: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
 	211, // 171: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
 	15,  // 172: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
 	1,   // 173: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
 	213, // 174: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
 	212, // 175: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	247, // 176: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	248, // 177: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	249, // 176: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	250, // 177: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
 	214, // 178: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
 	215, // 179: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
 	217, // 180: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
@@ -17674,187 +17773,189 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	219, // 183: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
 	216, // 184: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
 	15,  // 185: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	240, // 186: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	242, // 186: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
 	219, // 187: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
 	228, // 188: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	232, // 189: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	232, // 190: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	231, // 191: hedgerow.v1.CountQueuedCallsResponse.problems:type_name -> hedgerow.v1.InboxProblem
-	235, // 192: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	248, // 193: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	2,   // 194: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	18,  // 195: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	21,  // 196: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	25,  // 197: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	27,  // 198: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	29,  // 199: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	34,  // 200: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	32,  // 201: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	37,  // 202: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	39,  // 203: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	41,  // 204: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	43,  // 205: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	45,  // 206: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	47,  // 207: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	50,  // 208: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	55,  // 209: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	58,  // 210: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	60,  // 211: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	62,  // 212: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	65,  // 213: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	16,  // 214: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	67,  // 215: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	69,  // 216: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	71,  // 217: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	74,  // 218: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	76,  // 219: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	81,  // 220: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	83,  // 221: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	85,  // 222: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	87,  // 223: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	89,  // 224: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	91,  // 225: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	93,  // 226: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	95,  // 227: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	97,  // 228: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	99,  // 229: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	103, // 230: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	105, // 231: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	107, // 232: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	109, // 233: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	112, // 234: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	115, // 235: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	117, // 236: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	119, // 237: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	123, // 238: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	126, // 239: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	136, // 240: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	140, // 241: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	142, // 242: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	149, // 243: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	151, // 244: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	153, // 245: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	155, // 246: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	159, // 247: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	164, // 248: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	166, // 249: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	171, // 250: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	173, // 251: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	175, // 252: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	177, // 253: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	179, // 254: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	181, // 255: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	183, // 256: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	185, // 257: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	187, // 258: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	189, // 259: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	191, // 260: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	198, // 261: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	204, // 262: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	209, // 263: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	220, // 264: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	223, // 265: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	225, // 266: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	157, // 267: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	161, // 268: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	144, // 269: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	146, // 270: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	129, // 271: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	132, // 272: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	134, // 273: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	229, // 274: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	233, // 275: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	236, // 276: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	238, // 277: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	3,   // 278: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	20,  // 279: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	24,  // 280: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	26,  // 281: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	28,  // 282: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	30,  // 283: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	35,  // 284: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	33,  // 285: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	38,  // 286: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	40,  // 287: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	42,  // 288: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	44,  // 289: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	46,  // 290: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	49,  // 291: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	52,  // 292: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	57,  // 293: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	59,  // 294: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	61,  // 295: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	63,  // 296: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	66,  // 297: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	17,  // 298: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	68,  // 299: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	70,  // 300: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	73,  // 301: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	75,  // 302: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	77,  // 303: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	82,  // 304: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	84,  // 305: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	86,  // 306: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	88,  // 307: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	90,  // 308: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	92,  // 309: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	94,  // 310: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	96,  // 311: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	98,  // 312: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	100, // 313: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	104, // 314: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	106, // 315: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	108, // 316: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	110, // 317: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	113, // 318: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	116, // 319: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	118, // 320: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	120, // 321: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	124, // 322: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	127, // 323: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	137, // 324: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	141, // 325: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	143, // 326: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	150, // 327: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	152, // 328: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	154, // 329: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	156, // 330: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	160, // 331: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	165, // 332: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	168, // 333: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	172, // 334: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	174, // 335: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	176, // 336: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	178, // 337: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	180, // 338: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	182, // 339: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	184, // 340: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	186, // 341: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	188, // 342: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	190, // 343: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	192, // 344: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	203, // 345: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	206, // 346: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	210, // 347: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	222, // 348: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	224, // 349: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	226, // 350: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	158, // 351: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	162, // 352: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	145, // 353: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	147, // 354: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	130, // 355: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	133, // 356: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	135, // 357: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	230, // 358: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	234, // 359: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	237, // 360: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	239, // 361: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	278, // [278:362] is the sub-list for method output_type
-	194, // [194:278] is the sub-list for method input_type
-	194, // [194:194] is the sub-list for extension type_name
-	194, // [194:194] is the sub-list for extension extendee
-	0,   // [0:194] is the sub-list for field type_name
+	233, // 189: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	233, // 190: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	231, // 191: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	232, // 192: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	236, // 193: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	250, // 194: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	240, // 195: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 196: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	18,  // 197: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	21,  // 198: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	25,  // 199: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	27,  // 200: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	29,  // 201: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	34,  // 202: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	32,  // 203: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	37,  // 204: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	39,  // 205: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	41,  // 206: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	43,  // 207: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	45,  // 208: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	47,  // 209: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	50,  // 210: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	55,  // 211: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	58,  // 212: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	60,  // 213: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	62,  // 214: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	65,  // 215: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	16,  // 216: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	67,  // 217: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	69,  // 218: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	71,  // 219: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	74,  // 220: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	76,  // 221: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	81,  // 222: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	83,  // 223: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	85,  // 224: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	87,  // 225: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	89,  // 226: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	91,  // 227: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	93,  // 228: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	95,  // 229: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	97,  // 230: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	99,  // 231: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	103, // 232: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	105, // 233: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	107, // 234: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	109, // 235: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	112, // 236: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	115, // 237: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	117, // 238: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	119, // 239: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	123, // 240: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	126, // 241: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	136, // 242: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	140, // 243: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	142, // 244: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	149, // 245: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	151, // 246: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	153, // 247: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	155, // 248: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	159, // 249: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	164, // 250: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	166, // 251: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	171, // 252: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	173, // 253: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	175, // 254: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	177, // 255: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	179, // 256: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	181, // 257: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	183, // 258: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	185, // 259: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	187, // 260: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	189, // 261: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	191, // 262: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	198, // 263: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	204, // 264: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	209, // 265: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	220, // 266: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	223, // 267: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	225, // 268: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	157, // 269: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	161, // 270: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	144, // 271: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	146, // 272: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	129, // 273: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	132, // 274: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	134, // 275: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	229, // 276: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	234, // 277: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	237, // 278: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	239, // 279: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	3,   // 280: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	20,  // 281: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	24,  // 282: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	26,  // 283: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	28,  // 284: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	30,  // 285: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	35,  // 286: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	33,  // 287: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	38,  // 288: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	40,  // 289: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	42,  // 290: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	44,  // 291: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	46,  // 292: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	49,  // 293: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	52,  // 294: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	57,  // 295: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	59,  // 296: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	61,  // 297: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	63,  // 298: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	66,  // 299: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	17,  // 300: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	68,  // 301: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	70,  // 302: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	73,  // 303: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	75,  // 304: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	77,  // 305: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	82,  // 306: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	84,  // 307: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	86,  // 308: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	88,  // 309: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	90,  // 310: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	92,  // 311: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	94,  // 312: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	96,  // 313: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	98,  // 314: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	100, // 315: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	104, // 316: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	106, // 317: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	108, // 318: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	110, // 319: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	113, // 320: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	116, // 321: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	118, // 322: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	120, // 323: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	124, // 324: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	127, // 325: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	137, // 326: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	141, // 327: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	143, // 328: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	150, // 329: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	152, // 330: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	154, // 331: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	156, // 332: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	160, // 333: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	165, // 334: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	168, // 335: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	172, // 336: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	174, // 337: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	176, // 338: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	178, // 339: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	180, // 340: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	182, // 341: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	184, // 342: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	186, // 343: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	188, // 344: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	190, // 345: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	192, // 346: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	203, // 347: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	206, // 348: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	210, // 349: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	222, // 350: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	224, // 351: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	226, // 352: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	158, // 353: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	162, // 354: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	145, // 355: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	147, // 356: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	130, // 357: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	133, // 358: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	135, // 359: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	230, // 360: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	235, // 361: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	238, // 362: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	241, // 363: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	280, // [280:364] is the sub-list for method output_type
+	196, // [196:280] is the sub-list for method input_type
+	196, // [196:196] is the sub-list for extension type_name
+	196, // [196:196] is the sub-list for extension extendee
+	0,   // [0:196] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -17961,14 +18062,15 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[225].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[236].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[228].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[237].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   246,
+			NumMessages:   248,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

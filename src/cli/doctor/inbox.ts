@@ -33,7 +33,7 @@ export async function checkInbox(context: CliContext, choice: ServerChoice): Pro
 
 async function readFindings(client: FullClient): Promise<Finding[]> {
   const counts = await client.countQueuedCalls({ askProblems: true });
-  const setup = counts.problems.map(({ problem, fix, isWarning }) =>
+  const setup = (counts.setup?.problems ?? []).map(({ problem, fix, isWarning }) =>
     isWarning ? passed("inbox", `warning: ${problem}: ${fix}`) : failed("inbox", problem, fix),
   );
   return counts.hasInbox ? [...setup, ...(await checkCalls(client, counts))] : setup;

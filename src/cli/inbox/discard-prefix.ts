@@ -34,7 +34,7 @@ export async function discardPrefix(
   for (let end = ids.length; end > 0; end -= MAX_PAGE_CALLS) {
     const page = ids.slice(Math.max(0, end - MAX_PAGE_CALLS), end);
     const response = await client
-      .discardQueuedCalls({ prefix, ids: page })
+      .discardQueuedCalls({ prefix, chosen: { ids: page } })
       .catch((error: unknown) => Promise.reject(discardError(error, discarded)));
     discarded += response.discarded;
   }

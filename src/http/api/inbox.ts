@@ -20,8 +20,10 @@ export function inboxRoutes(
   return [
     serve(countQueuedCalls, async ({ askProblems }, call) => {
       const counts = await parts.inboxAdmin.count(call);
-      const problems = askProblems ? await parts.inboxAdmin.findProblems(call) : [];
-      return { hasInbox: counts !== null, ...counts, problems };
+      const setup = askProblems
+        ? { problems: await parts.inboxAdmin.findProblems(call) }
+        : undefined;
+      return { hasInbox: counts !== null, ...counts, setup };
     }),
     serve(listQueuedCalls, (request, call) => parts.inboxAdmin.list(request, call)),
     serve(retryQueuedCalls, async (request, call) => {
@@ -33,10 +35,10 @@ export function inboxRoutes(
       return await parts.inboxAdmin.retry(request, call);
     }),
     serve(discardQueuedCalls, async (request, call) => {
-      const { prefix, ids } = request;
+      const { prefix, chosen } = request;
       parts.logger.warn("a client asks to discard queued calls", {
         ...fieldsOf(request, call),
-        ...(prefix && { prefix: prefix.slice(0, MAX_NAME_BYTES), calls: ids.length }),
+        ...(prefix && { prefix: prefix.slice(0, MAX_NAME_BYTES), calls: chosen?.ids.length ?? 0 }),
       });
       return { discarded: await parts.inboxAdmin.discard(request, call) };
     }),

@@ -101,19 +101,20 @@ export class InboxAdmin {
 
   /** Resolves to the number of deleted calls. */
   async discard(request: DiscardQueuedCallsRequest, call: CallOptions): Promise<number> {
-    const { key, id, all, prefix = "", ids } = request;
-    if (prefix !== "" || ids.length > 0) return await this.#discardAmong(request, call);
+    const { key, id, all, prefix = "", chosen } = request;
+    if (prefix !== "" || chosen !== undefined) return await this.#discardAmong(request, call);
     if (all === (id !== ""))
       throw usageError("it is unclear which calls to discard: give either `id` or `all`");
     return await this.#change("discard", key, id, call);
   }
 
   async #discardAmong(
-    { key, id, all, prefix = "", ids }: DiscardQueuedCallsRequest,
+    { key, id, all, prefix = "", chosen }: DiscardQueuedCallsRequest,
     call: CallOptions,
   ): Promise<number> {
     if (prefix === "" || key !== "" || id !== "" || all)
-      throw usageError("it is unclear which calls to discard: give only `prefix` and `ids`");
+      throw usageError("it is unclear which calls to discard: give only `prefix` and `chosen`");
+    const ids = chosen?.ids ?? [];
     if (ids.length === 0 || ids.length > MAX_PAGE_CALLS || !ids.every((each) => UUID.test(each)))
       throw usageError(`\`ids\` is invalid: give 1 to ${MAX_PAGE_CALLS} UUIDs`);
     const discarded = await this.#withInbox(call, (store, rest) =>

@@ -97,7 +97,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   },
   discardQueuedCalls: {
     names: { key: "write", prefix: "write prefix" },
-    others: "id all ids",
+    others: "id all chosen.ids",
     request: (key) => ({ key, all: true }),
   },
   publish: {

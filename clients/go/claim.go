@@ -30,8 +30,10 @@ type grant struct {
 	sentAt time.Time
 	// Claims of the same kind can share a request of shared, in which renewal names this one. If shared is nil, the claim
 	// always makes its own calls.
-	kind    string
-	shared  *sharedRenewals
+	kind   string
+	shared *sharedRenewals
+	// The lease that a lock has asked for. A retried acquisition gets only its rest, which may end before a group's next request.
+	wanted  time.Duration
 	renewal proto.Message
 	// One attempt of the claim's own call.
 	renew   func(context.Context, *endpoint) (leaseResponse, error)

@@ -21,10 +21,9 @@ type renewalOutcome struct {
 	err   error
 }
 
-func (cl *claim) isConfirmed() bool { return !cl.renewedAt.IsZero() }
+func (o renewalOutcome) isRenewed() bool { return o.err == nil && o.lease > 0 }
 
-// renewAt is early, since the rest of a permit's lease must cover a leader's failover and a proxy's health checks.
-func (cl *claim) renewAt() time.Time { return cl.renewedAt.Add(cl.leaseOver(8)) }
+func (cl *claim) isConfirmed() bool { return !cl.renewedAt.IsZero() }
 
 // leaseOver returns the lease divided by n, as an interval or a timeout.
 func (cl *claim) leaseOver(n time.Duration) time.Duration { return max(minRenewalInterval, cl.lease/n) }
@@ -50,7 +49,7 @@ func (cl *claim) apply(outcome renewalOutcome, sentAt, now time.Time) {
 		}
 		// Responses may overtake each other, so these times only grow.
 		cl.deadline, cl.renewedAt = later(cl.deadline, deadline), later(cl.renewedAt, sentAt)
-		cl.lease, cl.renewalFailure, cl.needsOwnCall = outcome.lease, nil, false
+		cl.lease, cl.renewalFailure, cl.needsOwnCall = outcome.lease, nil, outcome.lease < cl.grant.wanted/2
 	}
 }
 

@@ -49,13 +49,12 @@ func (p *connectionPool) RoundTrip(request *http.Request) (*http.Response, error
 	return nil, err
 }
 
-// reconnectUnlessAfter gives later requests new connections, which a Service may lead to another pod. It does nothing if
-// that has happened after moment. Requests in progress keep their connections. It replaces the transport, since a silent
-// HTTP/2 connection with a watch is never idle.
-func (p *connectionPool) reconnectUnlessAfter(moment time.Time) {
+// reconnect gives later requests new connections, which a Service may lead to another pod. Requests in progress keep
+// theirs. It replaces the transport, since a silent HTTP/2 connection with a watch is never idle.
+func (p *connectionPool) reconnect() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.reconnectedAt.After(moment) {
+	if time.Since(p.reconnectedAt) >= minReconnectInterval {
 		p.reconnectedAt = time.Now()
 		p.transport.Swap(p.newTransport()).CloseIdleConnections()
 	}

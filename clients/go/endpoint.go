@@ -96,13 +96,10 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 	return e, nil
 }
 
-// reconnect replaces the connections, at most once in minReconnectInterval.
-func (e *endpoint) reconnect() { e.reconnectUnlessAfter(time.Now().Add(-minReconnectInterval)) }
-
-// reconnectUnlessAfter is that of [connectionPool]. It leaves a Config.Transport alone, which may serve other hosts too.
-func (e *endpoint) reconnectUnlessAfter(moment time.Time) {
+// reconnect is [connectionPool.reconnect]. It leaves a Config.Transport alone, which may serve other hosts too.
+func (e *endpoint) reconnect() {
 	if pool, isOwn := e.transport.(*connectionPool); isOwn {
-		pool.reconnectUnlessAfter(moment)
+		pool.reconnect()
 	}
 }
 

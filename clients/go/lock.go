@@ -83,7 +83,7 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 		renewal := &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token}
 		return grant{
 			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt,
-			kind: "lock for " + settings.lease.String(), renewal: renewal, shared: c.claimRenewals,
+			kind: "lock for " + settings.lease.String(), renewal: renewal, shared: c.claimRenewals, wanted: settings.lease,
 			renew: func(ctx context.Context, e *endpoint) (leaseResponse, error) { return e.api.AcquireLock(ctx, renewal) },
 			release: func(ctx context.Context) error {
 				_, err := call(ctx, c, holding, api.ReleaseLock, &pb.ReleaseLockRequest{Name: name, Token: token})

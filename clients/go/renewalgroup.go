@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -30,16 +31,14 @@ type renewalGroup struct {
 	members []*claim
 	// The requests since the last success that have not ended.
 	open []*renewalRequest
-	// The latest request since the last success, or nil, and the time of the first one.
-	latest      *renewalRequest
-	tryingSince time.Time
-	// No request leaves before this time.
-	retryAt time.Time
+	// The latest request since the last success, or nil.
+	latest *renewalRequest
+	// Time of the next request.
+	sendAt time.Time
 	// The time that the last successful request has taken.
 	latency time.Duration
-	// Calls wake at wakeAt.
-	timer  *time.Timer
-	wakeAt time.Time
+	// Calls wake.
+	timer *time.Timer
 }
 
 type renewalRequest struct {
@@ -49,9 +48,9 @@ type renewalRequest struct {
 	sentAt  time.Time
 	// Time of the next request if this one fails.
 	retryAt time.Time
-	// Whether an earlier request has failed, or is still open.
-	isRetry bool
-	// 0 unless the request is a duplicate.
+	// Time of the group's first request since its last success.
+	firstSentAt time.Time
+	// 0 unless the request is a duplicate that still counts.
 	weight int
 }
 
@@ -63,7 +62,8 @@ func newRenewalGroup(c *Client, kind *claimKind, shared *sharedRenewals) *renewa
 
 func (g *renewalGroup) add(cl *claim) {
 	cl.group, g.members = g, append(g.members, cl)
-	if len(g.members) == 1 || cl.renewAt().Before(g.wakeAt) {
+	if len(g.members) == 1 {
+		g.sendAt = cl.renewedAt.Add(cl.leaseOver(8))
 		g.tick()
 	}
 }
@@ -87,48 +87,46 @@ func (g *renewalGroup) wake() {
 // tick removes the claims that have ended or expired, sends a request if one is due, and sets the timer for its next call.
 func (g *renewalGroup) tick() {
 	now, pause := time.Now(), maxCheckInterval
-	var first *claim
 	for _, cl := range slices.Backward(g.members) { // a removal moves the later members
 		if cl.errAt(now) != nil {
 			g.client.renewer.removeLocked(cl)
 			continue
 		}
 		pause = min(pause, cl.deadline.Sub(now))
-		if first == nil || cl.renewAt().Before(first.renewAt()) {
-			first = cl
-		}
 	}
-	if first == nil {
+	if len(g.members) == 0 {
 		return
 	}
-	if !now.Before(first.renewAt()) && !now.Before(g.retryAt) {
-		g.renew(first, now)
+	if !now.Before(g.sendAt) {
+		g.renew(g.members[0], now)
 	}
-	pause = min(pause, max(first.renewAt().Sub(now), g.retryAt.Sub(now)))
-	g.wakeAt = now.Add(pause)
+	pause = min(pause, g.sendAt.Sub(now))
 	g.client.blocks.watchFor(pause + blockCheckInterval)
 	g.timer.Reset(pause)
 }
 
-// renew sends a request if the limits allow it. first is the member that was due first, and its lease sets the pace.
+// renew sends a request if the limits allow it. The lease of the member first sets the pace.
 func (g *renewalGroup) renew(first *claim, now time.Time) {
 	c, previous := g.client, g.latest
 	pause := first.leaseOver(32)
 	if !first.isConfirmed() {
 		pause = min(pause, maxUnconfirmedPause)
 	}
-	request := &renewalRequest{timeout: first.leaseOver(2), sentAt: now, retryAt: now.Add(pause), isRetry: previous != nil}
-	if request.isRetry {
-		request.to = c.endpointAfter(previous.to)
-	} else {
-		request.to, g.tryingSince = c.current.Load(), now
+	if previous != nil && now.Sub(previous.firstSentAt) >= first.leaseOver(8) {
+		previous.to.reconnect()         // behind a Service only a new connection reaches another node
+		pause = pause/2 + rand.N(pause) // a round-robin balancer could give each retry to the same node
+	}
+	request := &renewalRequest{timeout: first.leaseOver(2), sentAt: now, retryAt: now.Add(pause)}
+	if previous == nil {
+		request.to, request.firstSentAt = c.current.Load(), now
 		// A node that was slow gets longer before the first duplicate, which would slow it further.
 		pause = max(pause, min(2*g.latency, first.leaseOver(4)))
+	} else {
+		request.to, request.firstSentAt = c.endpointAfter(previous.to), previous.firstSentAt
 	}
-	g.retryAt = now.Add(pause)
-	if len(g.open) > 0 {
+	g.sendAt = now.Add(pause)
+	if len(g.open) > 0 && now.Sub(previous.sentAt) < first.leaseOver(4) {
 		request.weight = (len(g.members) + claimsPerWeight - 1) / claimsPerWeight
-		request.timeout = first.leaseOver(4) // so a duplicate that a frozen node has got soon makes way for another
 	}
 	if len(g.open) >= maxOpenRenewals || c.renewer.duplicateWeight+request.weight > maxDuplicateWeight {
 		return
@@ -136,16 +134,14 @@ func (g *renewalGroup) renew(first *claim, now time.Time) {
 
 	request.claims = slices.Clone(g.members)
 	g.latest, g.open = request, append(g.open, request)
-	c.renewer.duplicateWeight += request.weight
+	if request.weight > 0 {
+		c.renewer.duplicateWeight += request.weight
+		g.kind.duplicates = append(g.kind.duplicates, request)
+	}
 	if g.shared == nil {
 		first.ownCalls.Add(1)
 	}
-	// Behind one address, such as a Kubernetes Service, only a new connection reaches another node.
-	replacesConnections := now.Sub(g.tryingSince) >= first.leaseOver(8)
 	go func() {
-		if replacesConnections {
-			previous.to.reconnectUnlessAfter(previous.sentAt)
-		}
 		outcomes, err := g.send(request)
 		g.apply(request, outcomes, err)
 	}()
@@ -166,59 +162,74 @@ func (g *renewalGroup) send(request *renewalRequest) ([]renewalOutcome, error) {
 	return []renewalOutcome{{lease: response.GetLease().AsDuration()}}, nil
 }
 
-// apply takes a request's outcome for each claim, or its error for all. It succeeds if no member needs a further one.
+// apply takes a request's outcome for each claim, or its error for all. It succeeds if it renews a claim.
 func (g *renewalGroup) apply(request *renewalRequest, outcomes []renewalOutcome, err error) {
 	r := &g.client.renewer
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, hasRenewed, hasFailed := time.Now(), false, false
+	now := time.Now()
 	if err == errRenewAlone {
 		g.kind.refusedUntil = now.Add(renewalsRefusedTime)
 	}
 	if err != nil {
 		outcomes = slices.Repeat([]renewalOutcome{{err: err}}, len(request.claims))
 	}
-	wasOpen := slices.Contains(g.open, request)
-	if wasOpen {
-		g.open = without(g.open, request)
-		r.duplicateWeight -= request.weight
+	if i := slices.IndexFunc(outcomes, renewalOutcome.isRenewed); i >= 0 {
+		g.onSuccess(request, outcomes[i].lease, now)
 	}
+	if request == g.latest {
+		g.sendAt = request.retryAt
+	}
+	g.open = without(g.open, request)
+	g.discount(request)
 	for position, cl := range request.claims {
 		if cl.group != g {
 			continue
 		}
-		cl.apply(outcomes[position], request.sentAt, now)
-		isRenewed := !cl.renewedAt.Before(request.sentAt)
-		hasRenewed = hasRenewed || isRenewed
-		switch {
-		case cl.ctx.Err() != nil:
+		outcome := outcomes[position]
+		cl.apply(outcome, request.sentAt, now)
+		if cl.ctx.Err() != nil {
 			r.removeLocked(cl)
-		case (isRenewed || outcomes[position].err == errRenewAlone) && g.kind.sharedRenewalsOf(cl, now) != g.shared:
+		} else if (outcome.err == nil || outcome.err == errRenewAlone) && g.kind.sharedRenewalsOf(cl, now) != g.shared {
 			g.remove(cl)
 			g.kind.groupFor(cl, now).add(cl)
-		case !isRenewed:
-			hasFailed = true
 		}
-	}
-	if wasOpen && !hasFailed {
-		// Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
-		if hasRenewed && request.isRetry {
-			g.client.current.Store(request.to)
-		}
-		g.latency = now.Sub(request.sentAt)
-		g.endRetries()
-	} else if request == g.latest {
-		g.retryAt = request.retryAt
 	}
 	g.tick()
+}
+
+func (g *renewalGroup) onSuccess(request *renewalRequest, lease time.Duration, now time.Time) {
+	// A duplicate that this request has overtaken shows no overload: it waits at a node that may be frozen.
+	for len(g.kind.duplicates) > 0 && !g.kind.duplicates[0].sentAt.After(request.sentAt) {
+		g.discount(g.kind.duplicates[0])
+	}
+	if !slices.Contains(g.open, request) {
+		return
+	}
+	// Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
+	if request.sentAt.After(request.firstSentAt) {
+		g.client.current.Store(request.to)
+	}
+	// A renewal is due early, since the rest of a permit's lease must cover a leader's failover and a proxy's health checks.
+	g.sendAt, g.latency = request.sentAt.Add(max(minRenewalInterval, lease/8)), now.Sub(request.sentAt)
+	g.endRetries()
 }
 
 // endRetries stops counting the open requests. Their responses may still extend leases.
 func (g *renewalGroup) endRetries() {
 	for _, request := range g.open {
-		g.client.renewer.duplicateWeight -= request.weight
+		g.discount(request)
 	}
-	g.open, g.latest, g.retryAt = nil, nil, time.Time{}
+	g.open, g.latest = nil, nil
+}
+
+// discount stops counting a duplicate towards the client's limit.
+func (g *renewalGroup) discount(request *renewalRequest) {
+	if request.weight > 0 {
+		g.kind.duplicates = without(g.kind.duplicates, request)
+		g.client.renewer.duplicateWeight -= request.weight
+		request.weight = 0
+	}
 }
 
 // without removes an item from a slice in place.

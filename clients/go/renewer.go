@@ -15,7 +15,7 @@ type renewer struct {
 	// Also guards all kinds and groups. It is locked before the mutex of a claim.
 	mu    sync.Mutex
 	kinds map[string]*claimKind
-	// Total weight of the duplicates that the groups have open.
+	// Total weight of the duplicates of all kinds.
 	duplicateWeight int
 }
 
@@ -25,6 +25,8 @@ type claimKind struct {
 	// The kind shares no request before this time, since a node or proxy has refused one.
 	refusedUntil time.Time
 	sharedGroups []*renewalGroup
+	// The duplicates that count towards the client's limit, oldest first.
+	duplicates []*renewalRequest
 }
 
 // sharedRenewals is a method that renews many claims in one request.

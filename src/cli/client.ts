@@ -196,7 +196,8 @@ export class OpenServers implements AsyncDisposable {
     const options = checkClientOptions({ addresses: this.urls, graceMs: 0, ...this.options });
     const calls = new ClientCalls(options, webRuntime());
     const holding = clientOf(calls, calls.runtime.clock, new RequestChecker(null));
-    return { holding, renewer: new Renewer(this.context.runtime.clock, calls.addresses) };
+    const { clock, random } = this.context.runtime;
+    return { holding, renewer: new Renewer(clock, random, calls.addresses) };
   }
 
   client(options: Partial<ClientOptions> = {}): ProtocolClient {

@@ -89,3 +89,28 @@ def test_a_lease_that_ends_during_a_suspend_wakes_blocked_work(monkeypatch: pyte
         await claim.release()
 
     asyncio.run(main())
+
+
+def test_a_slow_renewal_can_start_the_next_one_as_an_eager_task(monkeypatch: pytest.MonkeyPatch) -> None:
+    times = [0.0]
+    use_clock(monkeypatch, times)
+
+    async def main() -> None:
+        asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", None))  # since Python 3.12
+        renewed_thrice = asyncio.Event()
+
+        async def renew(*_: object) -> Duration:
+            await asyncio.sleep(0)
+            if len(times) < 4:
+                times.append(times[-1] + 1.5)  # the next renewal is then due at once
+            else:
+                renewed_thrice.set()
+            return LEASE
+
+        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), 0, renewer())
+        times.append(1)
+        await asyncio.wait_for(renewed_thrice.wait(), 40)
+        assert not claim.lost.is_set()
+        await claim.release()
+
+    asyncio.run(main())

@@ -36,6 +36,8 @@ export interface ClaimId {
 export interface ClaimCalls {
   /** Claims of one kind can share a renewal. A response has one lease, and permits wait for a leader while locks do not. */
   readonly kind: string;
+  /** See `LeaseGrant`. */
+  readonly wantedMs?: number;
   /** Whether the `hold` outlasts a node's refusal, as a lock's does. Default false: the next request gets a new one. */
   readonly keepsHold?: boolean;
   acquire(
@@ -65,6 +67,7 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
   const { name, leaseMs, label } = lock;
   return {
     kind: `lock for ${leaseMs} ms`,
+    wantedMs: leaseMs,
     keepsHold: true,
     async acquire(client, { hold, wait, waited, waitId }, call) {
       const request = { name, leaseMs, label, wait, waited, waitId, acquisitionId: hold };

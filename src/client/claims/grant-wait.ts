@@ -237,6 +237,7 @@ async function grantByCall(
     id,
     lease,
     sentAt,
+    wantedMs: calls.wantedMs,
     shared: renewals && { kind: calls.kind, renewals, item: calls.renewalOf({ id, hold }) },
     renew: (call) => calls.renew(holding, { id, hold }, call),
     release: (call) => calls.release(holding, { id, hold }, call),

@@ -120,7 +120,7 @@ export function createRemoteParts(
     clientOf(calls.with(changed), clock, checker);
   // Renewals and releases must not outlast their timeout.
   const holding = clientWith({ graceMs: 0 });
-  const renewer = new Renewer(clock, addresses);
+  const renewer = new Renewer(clock, random, addresses);
 
   const { worker, processZone } = platform;
   const waits = new ProgramWaits(clock, shutdown, "the client is closed");

@@ -3,12 +3,21 @@ import type { ClaimLease } from "./claim-lease.ts";
 /** Above this number of claims of one kind, they share requests. Users' fakes and token functions know the calls of fewer. */
 const MAX_UNSHARED_CLAIMS = 16;
 
+/** A request that was sent soon after its group's previous one, which was still open. */
+export interface Duplicate {
+  readonly sentAt: number;
+  /** Its share of the client's limit; 0 for any other request. */
+  readonly weight: number;
+}
+
 /** The claims that could share requests, such as all permits. */
 export class ClaimKind<Group = unknown> {
   count = 0;
   /** The kind shares no request before this time, since a node or proxy has refused one. */
   refusedUntil = -Infinity;
   readonly sharedGroups = new Set<Group>();
+  /** The duplicates that count towards the client's limit, oldest first. */
+  readonly duplicates = new Set<Duplicate>();
 
   /** Whether the lease's next renewal is a shared request. */
   shares({ grant, needsOwnCall }: ClaimLease, now: number): boolean {

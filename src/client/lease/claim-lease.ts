@@ -5,6 +5,13 @@ import type { Clock } from "../../runtime/runtime.ts";
 
 /** Minimum milliseconds between two renewals, and minimum timeout of one. A lease near 0 must not cause a busy loop. */
 const MIN_INTERVAL_MS = 10;
+/** A renewal is due early: the rest of a permit's lease must cover a leader's failover and a proxy's health checks. */
+export const RENEWAL_SHARE = 1 / 8;
+
+/** A part of a lease in milliseconds, as an interval or a timeout. */
+export function shareOfLease(leaseMs: number, share: number): number {
+  return Math.max(MIN_INTERVAL_MS, leaseMs * share);
+}
 
 /** The only attempt of a renewal. */
 export interface RenewalCall {
@@ -28,6 +35,8 @@ export interface LeaseGrant {
   readonly lease: Duration | undefined;
   /** Time at which the request was sent, by the client's clock. Absent if the lease does not count from then. */
   readonly sentAt?: number;
+  /** The lease that a lock has asked for. A retried acquisition gets only its rest, which may end before a group's next request. */
+  readonly wantedMs?: number | undefined;
   /** The claim's own call. Returns the new `lease`. */
   renew(call: RenewalCall & { readonly signal: AbortSignal }): Promise<Duration | undefined>;
   /** Claims of the same `kind` can share a request of `renewals`. Default: the claim always makes its own calls. */
@@ -48,7 +57,7 @@ export class ClaimLease {
   deadline: number;
   /** The error of the last renewal, if it had one. */
   failure: HedgerowError | null = null;
-  /** Whether the next renewal must be the claim's own call: to confirm the grant, or to learn why a shared one has failed. */
+  /** Whether the next renewal must be the claim's own call: to confirm the grant, to get a whole lease, or to learn why a shared request has left it out. */
   needsOwnCall = true;
   hasEnded = false;
   /** The group that renews the lease, or has renewed it last. */
@@ -66,7 +75,7 @@ export class ClaimLease {
     this.leaseMs = lease === undefined ? 0 : durationMs(lease);
     this.deadline = now + this.leaseMs;
     // A later grant needs a renewal first, since the time of a wait or a delay is missing from its lease.
-    if (now < sentAt + this.shareMs(1 / 8)) this.apply(this.leaseMs, sentAt, now);
+    if (now < sentAt + this.shareMs(RENEWAL_SHARE)) this.apply(this.leaseMs, sentAt, now);
   }
 
   get isConfirmed(): boolean {
@@ -78,14 +87,8 @@ export class ClaimLease {
     return this.isConfirmed ? this.deadline - this.clock.now() : 0;
   }
 
-  /** A renewal is due early: the rest of a permit's lease must cover a leader's failover and a proxy's health checks. */
-  get renewAt(): number {
-    return this.renewedAt + this.shareMs(1 / 8);
-  }
-
-  /** A part of the lease in milliseconds, as an interval or a timeout. */
   shareMs(share: number): number {
-    return Math.max(MIN_INTERVAL_MS, this.leaseMs * share);
+    return shareOfLease(this.leaseMs, share);
   }
 
   /** Applies the outcome of a request whose response has arrived at `now`. An expired lease stays expired. */
@@ -98,7 +101,7 @@ export class ClaimLease {
       this.deadline = Math.max(sentAt + outcome, this.isConfirmed ? this.deadline : now);
       this.renewedAt = Math.max(sentAt, this.renewedAt);
       this.leaseMs = outcome;
-      this.needsOwnCall = false;
+      this.needsOwnCall = outcome < (this.grant.wantedMs ?? 0) / 2;
       this.confirmation.resolve(true);
     }
   }

@@ -1,9 +1,14 @@
 import { HedgerowError } from "../../errors.ts";
 import { BlockMeter } from "../../portable/block-meter.ts";
-import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { Clock, Random, Timer } from "../../runtime/runtime.ts";
 import type { NodeAddresses } from "../transport/node-addresses.ts";
-import type { ClaimKind } from "./claim-kind.ts";
-import type { ClaimLease, SharedRenewals } from "./claim-lease.ts";
+import type { ClaimKind, Duplicate } from "./claim-kind.ts";
+import {
+  type ClaimLease,
+  RENEWAL_SHARE,
+  type SharedRenewals,
+  shareOfLease,
+} from "./claim-lease.ts";
 
 /** Maximum milliseconds between two comparisons of the clock with a deadline. Timers do not count a suspend. */
 const CHECK_EVERY_MS = 1_000;
@@ -21,39 +26,34 @@ const REFUSED_MS = 10_000;
 /** The state that all groups of a client share. */
 interface GroupOwner {
   readonly clock: Clock;
+  readonly random: Random;
   readonly addresses: NodeAddresses;
-  /** Total weight of the open duplicates. */
+  /** Total weight of the duplicates of all kinds. */
   duplicateWeight: number;
-  /** The time at which a group has last replaced the connections of each address. */
-  readonly reconnectedAt: Map<string, number>;
 }
 
-interface RenewalRequest {
+interface RenewalRequest extends Duplicate {
   readonly url: string;
-  readonly sentAt: number;
+  /** Time of the group's first request since its last success. */
+  readonly firstSentAt: number;
   /** Time of the next request if this one fails. */
   readonly retryAt: number;
-  /** Whether an earlier request has failed, or is still open. */
-  readonly isRetry: boolean;
-  /** 0 unless the request is a duplicate: one that was sent beside an open request of its group. */
-  readonly weight: number;
 }
 
 /** The claims that one request renews. This class decides when that request is sent, sent again, and to which node. */
 export class RenewalGroup {
   readonly blocks: BlockMeter;
-  /** Each member has the function that ends its `keep`. */
+  /** Each member has the function that is called when it leaves. */
   readonly members = new Map<ClaimLease, () => void>();
   /** The requests since the last success that have not ended. */
   readonly #open = new Set<RenewalRequest>();
-  /** The time of the first request since the last success, and the latest request. null if there is none. */
-  #tries: { readonly since: number; readonly latest: RenewalRequest } | null = null;
-  /** No request leaves before this time. */
-  #retryAt = -Infinity;
+  /** The latest request since the last success. */
+  #latest: RenewalRequest | null = null;
+  /** Time of the next request. */
+  #sendAt = -Infinity;
   /** Milliseconds that the last successful request has taken. */
   #latencyMs = 0;
   #timer: Timer | null = null;
-  #wakeAt = Infinity;
 
   /** Without `shared`, the group has one claim, which makes its own calls. */
   constructor(
@@ -64,12 +64,13 @@ export class RenewalGroup {
     this.blocks = new BlockMeter(renewer.clock);
   }
 
-  /** Renews the lease. Resolves when it has ended, or needs another group. */
-  keep(lease: ClaimLease): Promise<void> {
+  /** Adds a member. Resolves when it has left: its lease has ended, or needs another group. */
+  add(lease: ClaimLease): Promise<void> {
     return new Promise((resolve) => {
       lease.group = this;
-      this.members.set(lease, resolve);
-      if (lease.renewAt < this.#wakeAt) this.#tick();
+      if (this.members.set(lease, resolve).size > 1) return;
+      this.#sendAt = lease.renewedAt + lease.shareMs(RENEWAL_SHARE);
+      this.#tick();
     });
   }
 
@@ -78,93 +79,103 @@ export class RenewalGroup {
     this.members.delete(lease);
     if (this.members.size > 0) return;
     this.#timer?.cancel();
-    this.#wakeAt = Infinity;
-    this.#close(this.#open);
+    this.#endRetries();
   }
 
   /** Ends the leases that have expired, sends a request if one is due, and sets the timer for the next call. */
   #tick(): void {
     const { clock } = this.renewer;
     const now = clock.now();
-    let first: ClaimLease | null = null;
     let checkAt = now + CHECK_EVERY_MS;
     for (const lease of this.members.keys()) {
       if (lease.deadline <= now) lease.onLost();
-      else if (first === null || lease.renewAt < first.renewAt) first = lease;
-      if (lease.deadline > now) checkAt = Math.min(checkAt, lease.deadline);
+      else checkAt = Math.min(checkAt, lease.deadline);
     }
-    if (first === null || this.members.size === 0) return; // a lost claim's work may release the others
-    if (now >= Math.max(first.renewAt, this.#retryAt)) this.#renew(first, now);
-    this.#wakeAt = Math.min(checkAt, Math.max(first.renewAt, this.#retryAt));
-    this.blocks.expectTimer(this.#wakeAt - now);
+    const [first] = this.members.keys();
+    if (first === undefined) return;
+    if (now >= this.#sendAt) this.#renew(first, now);
+    const pauseMs = Math.min(checkAt, this.#sendAt) - now;
+    this.blocks.expectTimer(pauseMs);
     this.#timer?.cancel();
-    this.#timer = clock.schedule(this.#wakeAt - now, () => this.#tick());
+    this.#timer = clock.schedule(pauseMs, () => this.#tick());
   }
 
-  /** Sends a request if the limits allow it. `first` is the member that was due first, and its lease sets the pace. */
+  /** Sends a request if the limits allow it. The lease of the member `first` sets the pace. */
   #renew(first: ClaimLease, now: number): void {
-    const [renewer, tries] = [this.renewer, this.#tries];
-    const maxPauseMs = first.isConfirmed ? Infinity : MAX_UNCONFIRMED_PAUSE_MS;
-    const retryAt = now + Math.min(first.shareMs(1 / 32), maxPauseMs);
+    const [renewer, latest] = [this.renewer, this.#latest];
+    const { addresses } = renewer;
+    let pauseMs = Math.min(
+      first.shareMs(1 / 32),
+      first.isConfirmed ? Infinity : MAX_UNCONFIRMED_PAUSE_MS,
+    );
+    if (latest && now >= latest.firstSentAt + first.shareMs(1 / 8)) {
+      addresses.reconnect(latest.url); // behind a Service only a new connection reaches another node
+      pauseMs *= 0.5 + renewer.random.next(); // a round-robin balancer could give each retry to the same node
+    }
+    const retryAt = now + pauseMs;
     // A node that was slow gets longer before the first duplicate, which would slow it further.
-    const slowMs = tries === null ? Math.min(2 * this.#latencyMs, first.shareMs(1 / 4)) : 0;
-    this.#retryAt = Math.max(retryAt, now + slowMs);
-    const weight = this.#open.size === 0 ? 0 : Math.ceil(this.members.size / CLAIMS_PER_WEIGHT);
+    const slowMs = latest ? 0 : Math.min(2 * this.#latencyMs, first.shareMs(1 / 4));
+    this.#sendAt = Math.max(retryAt, now + slowMs);
+
+    const isDuplicate = latest && this.#open.size > 0 && now < latest.sentAt + first.shareMs(1 / 4);
+    const weight = isDuplicate ? Math.ceil(this.members.size / CLAIMS_PER_WEIGHT) : 0;
     if (this.#open.size >= MAX_OPEN_REQUESTS) return;
     if (renewer.duplicateWeight + weight > MAX_DUPLICATE_WEIGHT) return;
-
-    if (tries !== null && now >= tries.since + first.shareMs(1 / 8)) this.#reconnect(tries.latest);
-    const { addresses } = renewer;
-    const url = tries === null ? addresses.current : addresses.after(tries.latest.url);
-    const request = { url, sentAt: now, retryAt, weight, isRetry: tries !== null };
-    this.#tries = { since: tries?.since ?? now, latest: request };
-    this.#open.add(request);
+    const url = latest ? addresses.after(latest.url) : addresses.current;
+    this.#latest = { url, sentAt: now, firstSentAt: latest?.firstSentAt ?? now, retryAt, weight };
+    this.#open.add(this.#latest);
+    if (isDuplicate) this.kind.duplicates.add(this.#latest);
     renewer.duplicateWeight += weight;
-    void this.#send(request, first);
+    void this.#send(this.#latest, first);
   }
 
-  /** Replaces a request's connections, unless they are newer. Behind a Service only a new connection reaches another node. */
-  #reconnect({ url, sentAt }: RenewalRequest): void {
-    const { clock, addresses, reconnectedAt } = this.renewer;
-    if ((reconnectedAt.get(url) ?? -Infinity) > sentAt) return;
-    reconnectedAt.set(url, clock.now());
-    addresses.reconnect(url);
-  }
-
-  /** Sends the request for all members, and applies its response. It succeeds if no member needs a further one. */
+  /** Sends the request for all members, and applies its response. It succeeds if it renews a claim. */
   async #send(request: RenewalRequest, first: ClaimLease): Promise<void> {
-    const { url, sentAt } = request;
     const leases = [...this.members.keys()];
-    // A duplicate ends sooner, so one that a frozen node has got soon makes way for another.
-    const call = { onlyAt: url, timeoutMs: first.shareMs(request.weight > 0 ? 1 / 4 : 1 / 2) };
+    const call = { onlyAt: request.url, timeoutMs: first.shareMs(1 / 2) };
     const sent = this.shared?.send(leases.map(itemOf), call) ?? first.renewAlone(call);
     const result = await sent.catch(HedgerowError.from);
-    const [now, wasOpen] = [this.renewer.clock.now(), this.#open.has(request)];
+    const now = this.renewer.clock.now();
     if (result === "alone") this.kind.refusedUntil = now + REFUSED_MS;
-    let [hasRenewed, hasFailed] = [false, false];
+    const outcomes = Array.isArray(result) ? result : leases.map(() => result);
+    const leaseMs = outcomes.find((each): each is number => typeof each === "number" && each > 0);
+    if (leaseMs !== undefined) this.#onSuccess(request, leaseMs, now);
+    if (request === this.#latest) this.#sendAt = request.retryAt;
+    this.#open.delete(request);
+    this.#discount(request);
     for (const [position, lease] of leases.entries()) {
       if (!this.members.has(lease)) continue;
-      lease.apply(Array.isArray(result) ? (result[position] ?? "alone") : result, sentAt, now);
+      lease.apply(outcomes[position] ?? "alone", request.sentAt, now);
       const needsOtherGroup = this.kind.shares(lease, now) !== (this.shared !== undefined);
       if (needsOtherGroup && lease.failure === null) this.remove(lease);
-      if (lease.renewedAt >= sentAt) hasRenewed = true;
-      else hasFailed ||= this.members.has(lease);
     }
-    if (wasOpen && !hasFailed) {
-      // Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
-      if (hasRenewed && request.isRetry) this.renewer.addresses.prefer(url);
-      [this.#tries, this.#retryAt, this.#latencyMs] = [null, -Infinity, now - sentAt];
-      this.#close(this.#open);
-    }
-    if (request === this.#tries?.latest) this.#retryAt = request.retryAt;
-    this.#close([request]);
     this.#tick();
   }
 
-  /** Stops counting these requests as open. Their responses may still extend leases. */
-  #close(requests: Iterable<RenewalRequest>): void {
-    for (const request of requests)
-      if (this.#open.delete(request)) this.renewer.duplicateWeight -= request.weight;
+  #onSuccess(request: RenewalRequest, leaseMs: number, now: number): void {
+    const { url, sentAt, firstSentAt } = request;
+    // A duplicate that this request has overtaken shows no overload: it waits at a node that may be frozen.
+    for (const duplicate of this.kind.duplicates) {
+      if (duplicate.sentAt > sentAt) break;
+      this.#discount(duplicate);
+    }
+    if (!this.#open.has(request)) return;
+    // Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
+    if (sentAt > firstSentAt) this.renewer.addresses.prefer(url);
+    this.#sendAt = sentAt + shareOfLease(leaseMs, RENEWAL_SHARE);
+    this.#latencyMs = now - sentAt;
+    this.#endRetries();
+  }
+
+  /** Stops counting the open requests. Their responses may still extend leases. */
+  #endRetries(): void {
+    for (const request of this.#open) this.#discount(request);
+    this.#open.clear();
+    this.#latest = null;
+  }
+
+  #discount(request: Duplicate): void {
+    if (this.kind.duplicates.delete(request)) this.renewer.duplicateWeight -= request.weight;
   }
 }
 

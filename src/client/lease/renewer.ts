@@ -1,4 +1,4 @@
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { NodeAddresses } from "../transport/node-addresses.ts";
 import { ClaimKind } from "./claim-kind.ts";
 import type { ClaimLease } from "./claim-lease.ts";
@@ -7,11 +7,11 @@ import { RenewalGroup } from "./renewal-group.ts";
 /** Renews all locks, permits and attempts of a client. It puts each lease into a group, which one request renews. */
 export class Renewer {
   duplicateWeight = 0;
-  readonly reconnectedAt = new Map<string, number>();
   readonly #kinds = new Map<string | undefined, ClaimKind<RenewalGroup>>();
 
   constructor(
     readonly clock: Clock,
+    readonly random: Random,
     readonly addresses: NodeAddresses,
   ) {}
 
@@ -22,7 +22,7 @@ export class Renewer {
     if (kind.count++ === 0) this.#kinds.set(name, kind);
     while (!lease.hasEnded) {
       const group = this.#groupOf(lease, kind);
-      await group.keep(lease);
+      await group.add(lease);
       if (group.members.size === 0) kind.sharedGroups.delete(group);
     }
     if (--kind.count === 0) this.#kinds.delete(name);

@@ -150,7 +150,7 @@ const BATCHES: readonly Case[] = [
     ],
   },
   {
-    name: "if an attempt's renewal fails in RenewRuns, the group tries the next address after 1/32 of the lease",
+    name: "if each renewal fails in RenewRuns, the group tries the next address after 1/32 of the lease",
     client: { addresses: 2 },
     steps: [
       sharing(18),
@@ -158,7 +158,7 @@ const BATCHES: readonly Case[] = [
         request: "RenewRuns",
         to: "a",
         with: { runs: entries(18) },
-        respond: renewed({ error: "not renewed in time" }, ...leases(17)),
+        respond: renewed(...Array<Fields>(18).fill({ error: "not renewed in time" })),
       },
       {
         request: "RenewRuns",

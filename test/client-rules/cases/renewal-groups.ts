@@ -171,28 +171,36 @@ export const RENEWAL_GROUPS: readonly Case[] = [
     ],
   },
   {
-    name: "a lock with only a short rest of its lease makes its group's request due early",
+    name: "a lock with only a short rest of its lease renews itself before it joins a group",
     steps: [
       [...grouped(LOCK), { call: "tryLock", name: "retried-0" }],
       { request: "AcquireLock", respond: { message: { token: "7", lease: "0.8s" } } },
       { returns: "7" },
-      { request: "BatchClaims", with: groupOf(LOCK, COUNT + 1), afterMs: 100, respond: renewed() },
       {
-        request: "BatchClaims",
-        with: groupOf(LOCK, COUNT + 1),
-        afterMs: 1_000,
-        respond: renewed(),
+        request: "AcquireLock",
+        with: { name: "retried-0", token: "7" },
+        afterMs: 100,
+        respond: renewedClaim(LOCK),
       },
+      { request: "BatchClaims", with: groupOf(LOCK, COUNT + 1), afterMs: 900, respond: renewed() },
     ],
   },
   {
-    name: "if one lock's renewal fails in a group, the group tries the next address after 1/32 of the lease",
+    name: "if only one lock's renewal fails in a group, the group keeps its address and its pace",
     client: { addresses: 2 },
     steps: [
       grouped(LOCK),
       { ...ALL_LOCKS, to: "a", respond: renewed({ failed: [2], error: "the row is locked" }) },
-      { ...ALL_LOCKS, to: "b", afterMs: 250, respond: renewed() },
-      { ...ALL_LOCKS, to: "b", afterMs: 1_000, respond: renewed() },
+      { ...ALL_LOCKS, to: "a", afterMs: 1_000, respond: renewed() },
+    ],
+  },
+  {
+    name: "after a lost request, a group keeps its locks at a node that takes a third of the lease",
+    steps: [
+      grouped(LOCK),
+      { ...ALL_LOCKS, respond: "nothing" },
+      { whenever: "BatchClaims", delayMs: 2_700, respond: renewed() },
+      { passMs: 20_000 },
     ],
   },
   {
@@ -203,7 +211,7 @@ export const RENEWAL_GROUPS: readonly Case[] = [
       { ...ALL_LOCKS, to: "a", as: "slow", respond: "nothing" },
       { ...ALL_LOCKS, to: "b", as: "duplicate", afterMs: 250, respond: "nothing" },
       ["slow", "duplicate"].map((respondTo): Step => ({ respondTo, respond: renewed() })),
-      { ...ALL_LOCKS, to: "a", afterMs: 1_000, respond: renewed() },
+      { ...ALL_LOCKS, to: "a", afterMs: 750, respond: renewed() },
     ],
   },
   {
@@ -248,7 +256,7 @@ export const RENEWAL_GROUPS: readonly Case[] = [
       ],
       { ...ALL_LOCKS, afterMs: 100, respond: "nothing" },
       { ...ALL_LOCKS, afterMs: 1_800, respond: "nothing" },
-      { ...ALL_LOCKS, afterMs: 250, respond: renewed() },
+      { ...ALL_LOCKS, afterMs: { min: 125, max: 375 }, respond: renewed() },
     ],
   },
   {

@@ -660,14 +660,14 @@ const RENEWALS: readonly Case[] = [
     };
   }),
   {
-    name: "if 300 locks get no response from an older node, 256 of them send a duplicate, and none sends a second before those time out",
+    name: "if 300 locks get no response from an older node, they send only 256 duplicates within a quarter of the lease",
     steps: [
       holdingAll(CLAIM_KINDS[0] as ClaimKind, 300),
       { whenever: "AcquireLock", respond: "nothing" },
       { whenever: "BatchClaims", respond: "nothing" },
       LACKS_GROUPS,
-      { passMs: 3_200 },
-      { counts: "AcquireLock", lastMs: 2_300, calls: 300 + 256, maxRequests: 20 },
+      { passMs: 2_900 },
+      { counts: "AcquireLock", lastMs: 2_000, calls: 300 + 256, maxRequests: 20 },
     ],
   },
 ];

@@ -16,8 +16,8 @@ export interface Cell {
   /** With "addresses" one pod has the address of each node, and begins at "a". Two pods share a "balancer". */
   readonly route: "addresses" | "balancer";
   /**
-   * Maximum calls in flight of one pod for claims that no response has renewed since. Each call of a batch counts, and a
-   * call that renews many claims counts once.
+   * Maximum calls in flight of one pod that no later success has overtaken. Each call of a batch counts, and a call that
+   * renews many claims counts once.
    */
   readonly maxCalls: number;
   /** Maximum calls in flight that name the same claim. */
@@ -33,6 +33,8 @@ export const END_AT_MS = 20_000;
 /** A renewal leaves after each 1/32 of the lease, and times out after half of it. The client aborts it a moment later. */
 const MAX_CALLS_OF_CLAIM = 17;
 const MAX_DUPLICATES = 256;
+/** A group may send a request in each quarter of the lease, which times out after half of it. */
+const MAX_OTHER_REQUESTS = 2;
 /** 16 claims with calls of their own, and a shared call. At an older node each claim needs its own. */
 const MAX_GROUPS = 17;
 
@@ -40,6 +42,10 @@ const OLDER: NodeState = { isOlder: true };
 const KILLED: NodeState = { outage: "killed" };
 const FROZEN: Timeline = [[FAULT_AT_MS, { outage: "frozen" }]];
 const SLOW: Timeline = [[FAULT_AT_MS, { delayMs: 1_500 }]];
+const SLOW_OLDER: Timeline = [
+  [0, OLDER],
+  [FAULT_AT_MS, { ...OLDER, delayMs: 1_500 }],
+];
 
 /** The node is down for 2 s, and returns with an older release. */
 const rolledBackAt = (ms: number): Timeline => [
@@ -63,6 +69,7 @@ const FAULTS: Readonly<Record<string, Cell["nodes"]>> = {
   "a node without its database": [[[FAULT_AT_MS, { fails: { error: "unavailable" } }]], []],
   "a frozen node among older nodes": [[[0, OLDER], ...FROZEN], [[0, OLDER]]],
   "slow nodes": [SLOW, SLOW],
+  "slow older nodes": [SLOW_OLDER, SLOW_OLDER],
 };
 
 const ROUTES = { addresses: "with two addresses", balancer: "behind a balancer" } as const;
@@ -73,7 +80,8 @@ export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, no
       (["addresses", "balancer"] as const).map((route) => ({
         name: `${kind}s, ${count} ${ROUTES[route]}, outlast ${fault}`,
         ...{ kind, count, nodes, route },
-        maxCalls: MAX_DUPLICATES + (hasOlderNode(nodes) ? count + 1 : MAX_GROUPS),
+        maxCalls:
+          MAX_DUPLICATES + MAX_OTHER_REQUESTS * (hasOlderNode(nodes) ? count + 1 : MAX_GROUPS),
         maxCallsOfClaim: MAX_CALLS_OF_CLAIM,
       })),
     ),

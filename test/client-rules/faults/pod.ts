@@ -13,6 +13,8 @@ const SECOND_HALF_AFTER_MS = 300;
 const ROUNDING_MS = 0.01;
 /** A request has its timeouts in whole milliseconds. */
 const TIMEOUT_ROUNDING_MS = 1;
+/** A call may wait this many milliseconds for its batch, while another call of the same moment leaves at once. */
+const MAX_QUEUED_MS = 20;
 
 interface OpenCall {
   /** The names of its claims. */
@@ -24,6 +26,7 @@ interface OpenCall {
 interface OpenRequest extends Routed {
   readonly request: DecodedRequest;
   readonly calls: readonly OpenCall[];
+  readonly sentAtMs: number;
 }
 
 export interface PodOptions {
@@ -49,6 +52,8 @@ export class Pod {
   readonly #unserved = new Map<number, OpenRequest>();
   /** For each claim, the number of the pod's requests before the last response that has renewed it. */
   readonly #renewedAfter = new Map<string, number>();
+  /** The time of the latest request that has renewed a claim. */
+  #renewingSentAtMs = -Infinity;
   #requests = 0;
   #requestsAtOnce = 0;
   #heldClaims = 0;
@@ -116,7 +121,7 @@ export class Pod {
       claims: claimsOf(call),
       endsAtMs: this.nowMs + (request.timeoutsMs?.[i] || Infinity),
     }));
-    const open = { request, calls, ...cluster.route(request, this.nowMs) };
+    const open = { request, calls, sentAtMs: this.nowMs, ...cluster.route(request, this.nowMs) };
     this.#open.set(number, open);
     this.#unserved.set(number, open);
     const [first, ...others] = calls.flatMap(({ claims }) => claims);
@@ -142,19 +147,23 @@ export class Pod {
       if (served === null || !this.#open.delete(number)) continue;
       responses.push({ do: "respond", number, part: served.part });
       for (const claim of served.renewed) this.#renewedAfter.set(claim, this.#requests);
+      if (served.renewed.length > 0)
+        this.#renewingSentAtMs = Math.max(this.#renewingSentAtMs, open.sentAtMs);
     }
     return responses;
   }
 
   #checkCallsInFlight(): void {
     const { name, cell } = this.options;
-    const inFlight = [...this.#open].flatMap(([number, { calls }]) =>
+    const inFlight = [...this.#open].flatMap(([number, { calls, sentAtMs }]) =>
       calls.flatMap(({ claims, endsAtMs }) =>
-        endsAtMs > this.nowMs + TIMEOUT_ROUNDING_MS ? [{ number, claims }] : [],
+        endsAtMs > this.nowMs + TIMEOUT_ROUNDING_MS ? [{ number, claims, sentAtMs }] : [],
       ),
     );
-    const awaited = inFlight.filter(({ number, claims }) =>
-      claims.some((claim) => (this.#renewedAfter.get(claim) ?? 0) <= number),
+    const awaited = inFlight.filter(
+      ({ number, claims, sentAtMs }) =>
+        sentAtMs > this.#renewingSentAtMs + MAX_QUEUED_MS &&
+        claims.some((claim) => (this.#renewedAfter.get(claim) ?? 0) <= number),
     );
     if (awaited.length > cell.maxCalls)
       throw new Error(`too many calls: ${name} has ${awaited.length} in flight`);

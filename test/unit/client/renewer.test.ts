@@ -6,7 +6,7 @@ import { ClientClaim, type Grant } from "../../../src/client/lease/client-claim.
 import { Renewer } from "../../../src/client/lease/renewer.ts";
 import { NodeAddresses } from "../../../src/client/transport/node-addresses.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
-import { confirmedClaim } from "../../kit/confirmed-claim.ts";
+import { confirmedClaim, NO_JITTER } from "../../kit/confirmed-claim.ts";
 import { Machine, MAX_DRIFT } from "../../simulation/world/machine.ts";
 import { Scheduler } from "../../simulation/world/scheduler.ts";
 
@@ -208,17 +208,17 @@ test("a response after the deadline does not revive a lease", () => {
   expect(lease.deadline).toBe(sentAt + 8_000);
 });
 
-test("after an eighth of the lease without a success, the retries of all claims replace the connections once in each round", () => {
+test("after an eighth of the lease without a success, each retry replaces the connections, and has a random pause", () => {
   const scheduler = new Scheduler();
   const clock = new Machine(scheduler, 1);
   const replacedAt: number[] = [];
   const addresses = new NodeAddresses(["http://service.test"], () =>
     replacedAt.push(scheduler.now),
   );
-  const renewer = new Renewer(clock, addresses);
+  const renewer = new Renewer(clock, { ...NO_JITTER, next: () => 0 }, addresses);
   const calls = { renew: () => new Promise<never>(() => {}), release: async () => {} };
   const grant = { id: "7", lease: durationFromMs(8_000), sentAt: clock.now(), ...calls };
-  for (const what of ["a", "b", "c"]) void ClientClaim.confirm(renewer, { what }, grant);
-  scheduler.runUntil(2_600);
-  expect(replacedAt).toEqual([2_000, 2_250, 2_500]);
+  void ClientClaim.confirm(renewer, { what: "the lock" }, grant);
+  scheduler.runUntil(2_300);
+  expect(replacedAt).toEqual([2_000, 2_125, 2_250]);
 });

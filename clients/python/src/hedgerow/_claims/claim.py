@@ -65,6 +65,8 @@ class Grant:
     """Claims of one kind can share a request of `shared`, in which `item` names this claim."""
     shared: SharedRenewals | None = None
     item: object = None
+    wanted: float = 0
+    """The lease that a lock has asked for. A retried acquisition gets only its rest, which is too short for a group."""
 
 
 class Claim:
@@ -79,7 +81,7 @@ class Claim:
         self.context = contextvars.copy_context()
         """The context of the claim's own calls, since a token's function may read it."""
         self.needs_own_call = True
-        """Whether the next renewal must confirm the grant, or find out why a shared request has not renewed it."""
+        """Whether the next renewal must confirm the grant, get a whole lease, or learn why a group has left it out."""
         self._is_lost = False
         self._what = what
         self._renewer = renewer
@@ -129,7 +131,7 @@ class Claim:
             if renew_at > self.renew_at:
                 self.renew_at, self.lease = renew_at, lease
             if self.needs_own_call:
-                self.needs_own_call = False
+                self.needs_own_call = lease < self.grant.wanted / 2
                 self._confirmed.set()
         if self._has_seen_expiry:  # another thread may have seen the old deadline pass
             self.expire()

@@ -118,14 +118,14 @@ def _grant_of(
     release: Callable[[float], Awaitable[object]],
 ) -> Grant:
     async def renew(connection: Connection, timeout: float) -> Duration | None:
-        method: Any = Service.acquire_semaphore if kind == "permit" else Service.acquire_lock
+        method: Any = Service.acquire_lock if wanted else Service.acquire_semaphore
         lease: Duration | None = (await connection.call(method, renewal, timeout, calls.closed, None)).lease
         return lease
 
     # A response has one lease, and permits wait for a leader while locks do not.
-    kind = renewal.lease_ms if isinstance(renewal, pb.AcquireLockRequest) else "permit"
+    wanted = renewal.lease_ms / 1000 if isinstance(renewal, pb.AcquireLockRequest) else 0
     shared = CLAIM_RENEWALS if calls.connection.shares_requests else None
-    return Grant(id, lease, renew, release, kind, shared, ClaimRenewal(renewal))
+    return Grant(id, lease, renew, release, wanted or "permit", shared, ClaimRenewal(renewal), wanted)
 
 
 def _attempt_timeout(calls: Calls, wait: float) -> float:

@@ -1,8 +1,9 @@
 """Decides when a renewal is sent, sent again, and to which node. src/client/lease/DESIGN.md has the rules."""
 
-import asyncio
 import math
+import random
 from dataclasses import dataclass
+from itertools import takewhile
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
@@ -30,7 +31,7 @@ _REFUSED = 10
 
 
 @dataclass(eq=False, slots=True)
-class _Request:
+class RenewalRequest:
     connection: Connection
     sent_at: float
     first_sent_at: float
@@ -38,7 +39,7 @@ class _Request:
     retry_at: float
     """Time of the next request if this one fails."""
     weight: int
-    """0 unless the request is a duplicate: one that was sent beside an open request of its group."""
+    """0 unless the request is a duplicate: it was sent soon after its group's previous one, which was still open."""
 
 
 class RenewalGroup:
@@ -49,27 +50,27 @@ class RenewalGroup:
         self.kind = kind
         self._renewer = renewer
         self._shared = shared
-        self._open: set[_Request] = set()
+        self._open: set[RenewalRequest] = set()
         """The requests since the last success that have not ended."""
-        self._latest: _Request | None = None
+        self._latest: RenewalRequest | None = None
         """The latest request since the last success."""
-        self._retry_at = -math.inf
-        """No request leaves before this time."""
+        self._send_at = -math.inf
+        """Time of the next request."""
         self._latency = 0.0
         """Seconds that the last successful request has taken."""
         self._timer: Timer | None = None
-        self._wake_at = math.inf
 
     def add(self, claim: Claim) -> None:
         self.members[claim] = None
-        if claim.renew_at < self._wake_at:
+        if len(self.members) == 1:
+            self._send_at = claim.renew_at
             self._tick()
 
     def remove(self, claim: Claim) -> None:
         del self.members[claim]
         if not self.members and self._timer is not None:
             self._timer.cancel()
-            self._close(*self._open)
+            self._end_retries()
 
     def _tick(self) -> None:
         """Ends the claims that have expired, sends a request if one is due, and sets the timer for the next call."""
@@ -79,42 +80,41 @@ class RenewalGroup:
                 claim.expire()
         if not self.members:
             return
-        first = min(self.members, key=attrgetter("renew_at"))
-        if time >= max(first.renew_at, self._retry_at):
-            self._renew(first, time)
-        self._wake_at = min(deadline, time + _MAX_TICK_INTERVAL, max(first.renew_at, self._retry_at))
+        if time >= self._send_at:
+            self._renew(next(iter(self.members)), time)
         if self._timer is not None:
             self._timer.cancel()
-        self._timer = Timer(self._wake_at - time, self._tick)
+        self._timer = Timer(min(deadline - time, self._send_at - time, _MAX_TICK_INTERVAL), self._tick)
 
     def _renew(self, first: Claim, time: float) -> None:
-        """Sends a request if the limits allow it. `first` was due first, and its lease sets the pace."""
+        """Sends a request if the limits allow it. The lease of the member `first` sets the pace."""
         calls, latest = self._renewer.calls, self._latest
-        max_pause = math.inf if first.is_confirmed else _MAX_UNCONFIRMED_PAUSE
-        retry_at = time + min(share_of_lease(first.lease, 1 / 32), max_pause)
+        pause = min(share_of_lease(first.lease, 1 / 32), math.inf if first.is_confirmed else _MAX_UNCONFIRMED_PAUSE)
+        if latest and time >= latest.first_sent_at + first.lease / 8:
+            latest.connection.reconnect()  # behind a Service only a new connection reaches another node
+            pause *= random.uniform(0.5, 1.5)  # a round-robin balancer could give each retry to the same node
+        retry_at = time + pause
         # A node that was slow gets longer before the first duplicate, which would slow it further.
-        slow_pause = 0 if latest else min(2 * self._latency, first.lease / 4)
-        self._retry_at = max(retry_at, time + slow_pause)
-        weight = math.ceil(len(self.members) / _CLAIMS_PER_WEIGHT) if self._open else 0
+        self._send_at = max(retry_at, time + (0 if latest else min(2 * self._latency, first.lease / 4)))
+
+        is_duplicate = latest and self._open and time < latest.sent_at + first.lease / 4
+        weight = math.ceil(len(self.members) / _CLAIMS_PER_WEIGHT) if is_duplicate else 0
         if len(self._open) >= _MAX_OPEN_REQUESTS or self._renewer.duplicate_weight + weight > _MAX_DUPLICATE_WEIGHT:
             return
-
-        # Behind one address, such as a Kubernetes Service, only a new connection reaches another node.
-        if latest and time >= latest.first_sent_at + first.lease / 8:
-            latest.connection.reconnect()
         connection = calls.connection_after(latest.connection) if latest else calls.connection
-        self._latest = request = _Request(connection, time, latest.first_sent_at if latest else time, retry_at, weight)
-        self._open.add(request)
-        self._renewer.duplicate_weight += weight
-        task = calls.start_task(self._send(request, first), first.context)
+        self._latest = RenewalRequest(connection, time, latest.first_sent_at if latest else time, retry_at, weight)
+        self._open.add(self._latest)
+        if is_duplicate:
+            self._renewer.duplicate_weight += weight
+            self.kind.duplicates[self._latest] = None
+        # An eager task starts at once, so it needs a context that is not already in use.
+        task = calls.start_task(self._send(self._latest, first, list(self.members)), first.context.copy())
         if self._shared is None:
             first.track_own_call(task)
 
-    async def _send(self, request: _Request, first: Claim) -> None:
-        # A duplicate ends sooner, so one that a frozen node has got soon makes way for another.
-        claims, timeout = list(self.members), share_of_lease(first.lease, 1 / 4 if request.weight else 1 / 2)
-        if not claims:  # they were released before this task began
-            return
+    async def _send(self, request: RenewalRequest, first: Claim, claims: list[Claim]) -> None:
+        """Sends the request for these claims, and applies its response. It succeeds if it renews a claim."""
+        timeout = share_of_lease(first.lease, 1 / 2)
         result: RenewalResult | None
         try:
             if self._shared is not None:
@@ -124,50 +124,56 @@ class RenewalGroup:
                 result = RenewalResult(lease.to_seconds() if lease else 0, {})
         except HedgerowError as error:
             result = RenewalResult(0, dict.fromkeys(range(len(claims)), error))
-        except asyncio.CancelledError:
-            self._close(request)
-            raise
+        finally:
+            self._discount(request)
         if result is None:
             self.kind.refused_until = now() + _REFUSED
             result = RenewalResult(0, dict.fromkeys(range(len(claims))))
-        was_open, time = request in self._open, now()
-        has_failed = self._apply(claims, result, request.sent_at, time)
-        # A response without a lease renews nothing.
-        if was_open and not has_failed and (first not in self.members or first.renew_at > request.sent_at):
-            # Only a success moves the client's other calls. A healthy node is silent too while it waits for a leader.
-            if result.lease > 0 and request.sent_at > request.first_sent_at:
-                self._renewer.calls.connection = request.connection
-            self._latest, self._retry_at, self._latency = None, -math.inf, time - request.sent_at
-            self._close(*self._open)
+        if result.lease > 0:
+            self._on_success(request, result.lease)
         if request is self._latest:
-            self._retry_at = request.retry_at
-        self._close(request)
+            self._send_at = request.retry_at
+        self._open.discard(request)
+        self._apply(claims, result, request.sent_at)
         self._tick()
 
-    def _apply(self, claims: list[Claim], result: RenewalResult, sent_at: float, time: float) -> bool:
-        """Applies a response that has arrived at `time`. Returns whether a member's renewal has failed."""
-        lease, unrenewed, members = result.lease, result.unrenewed, self.members
+    def _on_success(self, request: RenewalRequest, lease: float) -> None:
+        calls, sent_at = self._renewer.calls, request.sent_at
+        calls.blocks.watch(sent_at + lease)
+        # A duplicate that this request has overtaken shows no overload: it waits at a node that may be frozen.
+        self._discount(*takewhile(lambda each: each.sent_at <= sent_at, self.kind.duplicates))
+        if request not in self._open:
+            return
+        # Only a success moves the client's other calls. A healthy node is silent too while it waits for a new leader.
+        if sent_at > request.first_sent_at:
+            calls.connection = request.connection
+        self._send_at, self._latency = sent_at + share_of_lease(lease, RENEWAL_SHARE), now() - sent_at
+        self._end_retries()
+
+    def _apply(self, claims: list[Claim], result: RenewalResult, sent_at: float) -> None:
+        time, (lease, unrenewed), members = now(), result, self.members
         deadline, renew_at = sent_at + lease, sent_at + share_of_lease(lease, RENEWAL_SHARE)
-        self._renewer.calls.blocks.watch(deadline)
-        is_shared, has_failed = self._shared is not None, False
-        may_share = self.kind.shares(time) and claims[0].grant.shared is not None
+        is_shared, may_share = self._shared is not None, self.kind.shares(time) and claims[0].grant.shared is not None
         for position, claim in enumerate(claims):
             if claim not in members:
                 continue
             if position not in unrenewed:
                 claim.extend(deadline, renew_at, lease, time)
-            elif (error := unrenewed[position]) is not None:
-                claim.fail_renewal(error)
-                has_failed |= claim in members
-                continue
-            else:
+            elif (error := unrenewed[position]) is None:
                 claim.needs_own_call = True
+            else:
+                claim.fail_renewal(error)
+                continue
             if (may_share and not claim.needs_own_call) != is_shared and claim in members:
                 self._renewer.regroup(claim)
-        return has_failed
 
-    def _close(self, *requests: _Request) -> None:
-        """Stops counting these requests as open. Their responses may still extend leases."""
-        for request in self._open.intersection(requests):
-            self._open.remove(request)
-            self._renewer.duplicate_weight -= request.weight
+    def _end_retries(self) -> None:
+        """Stops counting the open requests. Their responses may still extend leases."""
+        self._discount(*self._open)
+        self._open, self._latest = set(), None
+
+    def _discount(self, *requests: RenewalRequest) -> None:
+        for request in requests:
+            if request in self.kind.duplicates:
+                del self.kind.duplicates[request]
+                self._renewer.duplicate_weight -= request.weight

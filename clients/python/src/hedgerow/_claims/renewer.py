@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from .._runtime.clock import now
 from .._transport.calls import Calls
 from .claim import Claim
-from .renewal_group import RenewalGroup
+from .renewal_group import RenewalGroup, RenewalRequest
 
 _MAX_UNSHARED_CLAIMS = 16
 """Above this number of claims of one kind, they share requests. Users' token functions know the calls of fewer."""
@@ -22,6 +22,8 @@ class ClaimKind:
     refused_until: float = -math.inf
     """The kind shares no request before this time, since a node or proxy has refused one."""
     groups: list[RenewalGroup] = field(default_factory=list)
+    duplicates: dict[RenewalRequest, None] = field(default_factory=dict)
+    """The duplicates that count towards the client's limit, oldest first."""
 
     def shares(self, time: float) -> bool:
         return self.count > _MAX_UNSHARED_CLAIMS and time >= self.refused_until
@@ -31,7 +33,7 @@ class Renewer:
     def __init__(self, calls: Calls) -> None:
         self.calls = calls
         self.duplicate_weight = 0
-        """Total weight of the duplicates that the groups have open."""
+        """Total weight of the duplicates of all kinds."""
         self._kinds: dict[object, ClaimKind] = {}
         self._groups: dict[Claim, RenewalGroup] = {}
 

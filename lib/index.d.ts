@@ -311,7 +311,7 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
 };
-/** The two arguments of the SQL function that `hedgerow schema inbox` creates: the actor's key, and the call as JSON. */
+/** The two arguments of the SQL function that queues a call: the actor's key, and the call as JSON. */
 type QueuedCall = [key: string, message: string];
 /** The methods of an actor, as `queuedCall` returns them. */
 type QueuedCalls<Methods> = {
@@ -1843,7 +1843,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
     /**
-     * Maximum alarm handlers that run at once in this process, from 1 to 192. Default 192.
+     * Maximum alarms and queued calls of the prefix that run at once in this process, from 1 to 192. Default: 192 of each.
      * If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
      */
     readonly maxConcurrentAlarms?: number | undefined;
@@ -1978,6 +1978,8 @@ interface ErasedActor {
     readonly alarms: number;
     /** Number of erased results of calls with an id. */
     readonly ids: number;
+    /** Number of deleted queued calls. Absent if there were none, and before 0.11.0. */
+    readonly queuedCalls?: number;
 }
 
 /** No value has this type. Its text appears in the type checker's error. */
@@ -2063,12 +2065,21 @@ declare function method<State, const Parameters extends readonly ActorParameter[
 declare function method<State, Result, AlarmName extends string = string>(run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
 
 /**
+ * Returns the name of the SQL function that the nodes create for a prefix of actors, without its schema. The name needs no
+ * quotes. Throws `invalid_argument` unless the prefix ends in `/` or `:`.
+ *
+ * @example
+ * const sql = `SELECT hedgerow.${queueFunctionName("counters/")}($1, $2)`; // queue_counters
+ */
+declare function queueFunctionName(prefix: string): string;
+
+/**
  * Returns the actor's methods as functions that only encode a call, and send nothing. To queue the call, pass their result
- * to the SQL function of `hedgerow schema inbox`, inside your own transaction. The call then runs only if that
+ * to the SQL function that `queueFunctionName` names, inside your own transaction. The call then runs only if that
  * transaction commits. Throws `invalid_argument` for an empty id or a wrong argument.
  *
  * @example
- * const [key, message] = queuedCall(Counter, "7").add(1); // for SELECT hedgerow.call_counter($1, $2)
+ * const [key, message] = queuedCall(Counter, "7").add(1); // for SELECT hedgerow.queue_counters($1, $2)
  */
 declare function queuedCall<State extends object, Methods>(declaration: CallableActor<State, Methods>, id: string): QueuedCalls<Methods>;
 
@@ -2808,6 +2819,11 @@ interface HedgerowOptions {
      */
     readonly statePrefixes?: readonly string[] | undefined;
     /**
+     * The roles of PostgreSQL that may queue calls for a prefix of actors, each as `PREFIX=ROLE`. With `["subs/=billing"]` the
+     * node creates the SQL function `queue_subs`, and grants it to `billing`. It logs a missing role or right, and still starts.
+     */
+    readonly inbox?: readonly string[] | undefined;
+    /**
      * Sends HTTP requests to the owner of their key. Clients connect to `listen` of any node, and the owner's
      * application gets the request at `to`. Addresses are `host:port`. Without a host, `listen` uses all interfaces, and
      * `to` this machine. Needs `shards`.
@@ -3066,5 +3082,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
+export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queueFunctionName, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
 export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

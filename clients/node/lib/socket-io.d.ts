@@ -9,6 +9,8 @@ interface AdapterOptions {
     readonly prefix?: string | undefined;
     /** Called when this server may have missed events of other servers, at most every 5 s. Notify its own sockets with `io.local.emit`. */
     readonly onGap?: (() => unknown) | undefined;
+    /** For a process without sockets, such as a worker. It gets no events, and no other server waits for it. Default: false. */
+    readonly emitOnly?: boolean | undefined;
     /** Gets the warnings of gaps and of failed publishes. Default: stderr. */
     readonly logger?: Logger | undefined;
 }

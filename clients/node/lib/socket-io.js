@@ -4,9 +4,7 @@ function promiseWithResolvers() {
   const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
   return { promise, resolve, reject };
 }
-function utf8Length(text) {
-  return new TextEncoder().encode(text).length;
-}
+var utf8Length = globalThis.Buffer?.byteLength ?? ((text) => new TextEncoder().encode(text).length);
 
 // src/errors.ts
 import { Code } from "@connectrpc/connect";
@@ -405,6 +403,7 @@ var RULES = {
     (given) => typeof given === "string" && /^.{0,199}[^/]$/.test(given)
   ],
   onGap: CALLBACK_RULE,
+  emitOnly: ["true or false", (given) => typeof given === "boolean"],
   logger: LOGGER_RULE
 };
 function settingsOf(cluster, options) {
@@ -413,109 +412,12 @@ function settingsOf(cluster, options) {
   if (!isObject(options))
     throw usageError(`createAdapter: options are ${kindOf(options)}: give an object`);
   checkAll("createAdapter", "", RULES, options);
-  const { prefix = "socket.io", onGap, logger = stderrLogger } = options;
-  return { ...webRuntime(), cluster, prefix, onGap, logger: guardedLogger(logger, stderrLogger) };
+  const { prefix = "socket.io", onGap, emitOnly = false } = options;
+  if (emitOnly && onGap !== undefined)
+    throw usageError("createAdapter: a process with emitOnly gets no events and no gaps: remove onGap");
+  const logger = guardedLogger(options.logger ?? stderrLogger, stderrLogger);
+  return { ...webRuntime(), cluster, prefix, onGap, emitOnly, logger };
 }
-
-// src/socket-io/namespace-adapter.ts
-import {
-  Adapter,
-  ClusterAdapterWithHeartbeat,
-  MessageType
-} from "socket.io-adapter";
-
-// src/socket-io/spaced-call.ts
-class SpacedCall {
-  clock;
-  intervalMs;
-  run;
-  #pause = null;
-  #isRequested = false;
-  constructor(clock, intervalMs, run) {
-    this.clock = clock;
-    this.intervalMs = intervalMs;
-    this.run = run;
-  }
-  request() {
-    this.#isRequested = this.#pause !== null;
-    if (this.#isRequested)
-      return;
-    this.#pause = this.clock.schedule(this.intervalMs, () => {
-      this.#pause = null;
-      if (this.#isRequested)
-        this.request();
-    });
-    this.run();
-  }
-  cancel() {
-    this.#pause?.cancel();
-  }
-}
-
-// src/socket-io/namespace-adapter.ts
-var MIN_HEARTBEAT_INTERVAL_MS = 250;
-var LOCAL = Adapter.prototype;
-
-class NamespaceAdapter extends ClusterAdapterWithHeartbeat {
-  topics;
-  uid;
-  #heartbeat;
-  constructor(namespace, topics, clock) {
-    super(namespace, {});
-    this.topics = topics;
-    this.uid = topics.serverId;
-    this.#heartbeat = new SpacedCall(clock, MIN_HEARTBEAT_INTERVAL_MS, () => super.publish({ type: MessageType.HEARTBEAT }));
-    topics.add(this);
-    this.init();
-  }
-  publish(message) {
-    if (message.type === MessageType.HEARTBEAT)
-      this.#heartbeat.request();
-    else
-      super.publish(message);
-  }
-  broadcast(packet, opts) {
-    this.#publishUnlessLocal(MessageType.BROADCAST, opts, { packet });
-    return Promise.resolve(LOCAL.broadcast.call(this, packet, opts));
-  }
-  addSockets(opts, rooms) {
-    this.#publishUnlessLocal(MessageType.SOCKETS_JOIN, opts, { rooms });
-    return Promise.resolve(LOCAL.addSockets.call(this, opts, rooms));
-  }
-  delSockets(opts, rooms) {
-    this.#publishUnlessLocal(MessageType.SOCKETS_LEAVE, opts, { rooms });
-    return Promise.resolve(LOCAL.delSockets.call(this, opts, rooms));
-  }
-  disconnectSockets(opts, close) {
-    this.#publishUnlessLocal(MessageType.DISCONNECT_SOCKETS, opts, { close });
-    return Promise.resolve(LOCAL.disconnectSockets.call(this, opts, close));
-  }
-  async close() {
-    if (!this.topics.has(this))
-      return;
-    this.#heartbeat.cancel();
-    super.close();
-    await this.topics.remove(this);
-  }
-  async doPublish(message) {
-    this.topics.sendToAll(message);
-    return "";
-  }
-  async doPublishResponse(uid, response) {
-    this.topics.sendTo(uid, response);
-  }
-  #publishUnlessLocal(type, to, fields) {
-    if (to.flags?.local)
-      return;
-    const opts = { rooms: [...to.rooms], except: [...to.except ?? []], flags: to.flags };
-    this.topics.sendToAll({ nsp: this.nsp.name, type, data: { opts, ...fields } });
-  }
-}
-
-// src/socket-io/server-topics.ts
-import {
-  MessageType as MessageType2
-} from "socket.io-adapter";
 
 // src/runtime/abort.ts
 var followers = new WeakMap;
@@ -581,6 +483,30 @@ class ConditionVariable {
   wakeAll() {
     for (const wake of this.#waiters)
       wake();
+  }
+}
+
+// src/socket-io/adapter-log.ts
+var WARNING_INTERVAL_MS = 1e4;
+
+class AdapterLog {
+  settings;
+  #warnedAt = new Map;
+  constructor(settings) {
+    this.settings = settings;
+  }
+  warn(message, fields = {}) {
+    const { clock, logger, prefix } = this.settings;
+    const kind = `${message} ${fields.code ?? fields.cause}`;
+    if (clock.now() - (this.#warnedAt.get(kind) ?? -Infinity) < WARNING_INTERVAL_MS)
+      return;
+    this.#warnedAt.set(kind, clock.now());
+    logger.warn(`Socket.IO adapter: ${message}`, { prefix, ...fields });
+  }
+  error(message, error) {
+    const { logger, prefix } = this.settings;
+    const stack = error instanceof Error ? error.stack : undefined;
+    logger.error(`Socket.IO adapter: ${message}`, { prefix, ...errorFields(error), stack });
   }
 }
 
@@ -684,21 +610,26 @@ class BatchSender {
   onFailed;
   #queue = [];
   #queuedBytes = 0;
-  #state = "unstarted";
+  #isSending = false;
+  #isPaused = false;
   #pacedUntil = 0;
   #idle;
-  #closed = new AbortController;
+  #abandoned = new AbortController;
   constructor(settings, serverId, onFailed) {
     this.settings = settings;
     this.serverId = serverId;
     this.onFailed = onFailed;
     this.#idle = new ConditionVariable(settings.clock);
   }
-  start() {
-    this.#sendAll();
+  pause() {
+    this.#isPaused = true;
+  }
+  resume() {
+    this.#isPaused = false;
+    this.#sendSoon();
   }
   add(topic, line, kind = "event") {
-    const bytes = Buffer.byteLength(line) + 1;
+    const bytes = utf8Length(line) + 1;
     if (bytes > MAX_LINE_BYTES)
       throw largeEventError(bytes);
     const now = this.settings.clock.now();
@@ -715,33 +646,40 @@ class BatchSender {
     if (kind === "event")
       batch.events++;
     this.#queuedBytes += bytes;
-    if (this.#state !== "idle")
-      return;
-    this.#state = "sending";
-    afterTick(() => void this.#sendAll());
+    this.#sendSoon();
   }
-  async close(graceMs) {
-    const isDone = this.#state === "unstarted" ? this.#queue.every(({ events }) => events === 0) : this.#state === "idle";
-    if (isDone)
-      this.#queue.length = 0;
-    else
-      await this.#idle.wait(graceMs);
+  async flush(graceMs) {
+    if (!this.#isSending && this.#queue.every(({ events }) => events === 0)) {
+      while (this.#queue.length > 0)
+        this.#take();
+      return;
+    }
+    await this.#idle.wait(graceMs);
+    if (!this.#isSending && this.#queue.length === 0)
+      return;
     const error = new HedgerowError("stopped", "the server has closed with unsent events: check the nodes and the token");
-    this.#closed.abort(error);
+    this.#abandoned.abort(error);
+    this.#abandoned = new AbortController;
     while (this.#queue.length > 0)
       this.onFailed(error, this.#take().events);
   }
+  #sendSoon() {
+    if (this.#isSending || this.#isPaused)
+      return;
+    this.#isSending = true;
+    afterTick(() => void this.#sendAll());
+  }
   async #sendAll() {
-    this.#state = "sending";
-    for (;; ) {
+    while (!this.#isPaused) {
       this.#dropStale(this.settings.clock.now());
       if (this.#queue.length === 0)
         break;
       await Promise.all(this.#takeForRequest().map((batch) => this.#send(batch)));
       await this.#keepPace();
     }
-    this.#state = "idle";
-    this.#idle.wakeAll();
+    this.#isSending = false;
+    if (this.#queue.length === 0)
+      this.#idle.wakeAll();
   }
   #takeForRequest() {
     const batches = [];
@@ -755,6 +693,7 @@ class BatchSender {
   }
   async #send({ topic, lines, events }) {
     const { cluster, clock } = this.settings;
+    const { signal } = this.#abandoned;
     const parts = splitBatch(this.serverId, Buffer.from(lines.join(`
 `)));
     try {
@@ -762,7 +701,7 @@ class BatchSender {
         if (index > 0)
           await this.#keepPace();
         this.#pacedUntil = Math.max(this.#pacedUntil, clock.now()) + part.length / BYTES_PER_MS;
-        await cluster.publish(topic, part, { signal: this.#closed.signal });
+        await cluster.publish(topic, part, { signal });
       }
     } catch (error) {
       this.onFailed(error, events);
@@ -792,6 +731,397 @@ function largeEventError(bytes) {
 }
 function backlogError(problem) {
   return new HedgerowError("overloaded", `${problem}: check that the nodes run, or emit less`);
+}
+
+// src/socket-io/server-messages.ts
+var MESSAGE_TYPE = {
+  greeting: 1,
+  heartbeat: 2,
+  broadcast: 3,
+  join: 4,
+  leave: 5,
+  disconnect: 6,
+  fetchSockets: 7,
+  sockets: 8,
+  serverSideEmit: 9,
+  serverSideAck: 10,
+  clientCount: 11,
+  clientAck: 12,
+  closeNotice: 13,
+  noNamespace: 14,
+  failure: 15
+};
+var WHOLE_SERVER = "*";
+function encodeOptions({
+  rooms,
+  except = new Set,
+  flags
+}) {
+  return { rooms: [...rooms], except: [...except], flags };
+}
+function decodeOptions(opts) {
+  return { rooms: new Set(opts?.rooms), except: new Set(opts?.except), flags: opts?.flags ?? {} };
+}
+
+// src/socket-io/spaced-call.ts
+class SpacedCall {
+  clock;
+  intervalMs;
+  run;
+  #pause = null;
+  #isRequested = false;
+  constructor(clock, intervalMs, run) {
+    this.clock = clock;
+    this.intervalMs = intervalMs;
+    this.run = run;
+  }
+  request() {
+    this.#isRequested = this.#pause !== null;
+    if (this.#isRequested)
+      return;
+    this.#pause = this.clock.schedule(this.intervalMs, () => {
+      this.#pause = null;
+      if (this.#isRequested)
+        this.request();
+    });
+    this.run();
+  }
+  cancel() {
+    this.#pause?.cancel();
+  }
+}
+
+// src/socket-io/heartbeats.ts
+var HEARTBEAT_INTERVAL_MS = 5000;
+var MIN_HEARTBEAT_INTERVAL_MS = 250;
+
+class Heartbeats {
+  clock;
+  send;
+  #responses = new Map;
+  #timer = null;
+  constructor(clock, send) {
+    this.clock = clock;
+    this.send = send;
+  }
+  has(nsp) {
+    return this.#responses.has(nsp);
+  }
+  add(nsp) {
+    if (this.has(nsp))
+      return;
+    const beat = () => this.send({ nsp, type: MESSAGE_TYPE.heartbeat });
+    this.#responses.set(nsp, new SpacedCall(this.clock, MIN_HEARTBEAT_INTERVAL_MS, beat));
+    this.#timer ??= this.#scheduleRound();
+    this.send({ nsp, type: MESSAGE_TYPE.greeting });
+  }
+  remove(nsp) {
+    if (!this.has(nsp))
+      return;
+    this.#responses.get(nsp)?.cancel();
+    this.#responses.delete(nsp);
+    this.send({ nsp, type: MESSAGE_TYPE.closeNotice });
+  }
+  onGreeting(nsp) {
+    this.#responses.get(nsp)?.request();
+  }
+  greetAgain() {
+    for (const nsp of this.#responses.keys())
+      this.send({ nsp, type: MESSAGE_TYPE.greeting });
+  }
+  stop() {
+    this.#timer?.cancel();
+    for (const nsp of this.#responses.keys())
+      this.remove(nsp);
+  }
+  #scheduleRound() {
+    return this.clock.schedule(HEARTBEAT_INTERVAL_MS, () => {
+      this.#timer = this.#scheduleRound();
+      for (const nsp of this.#responses.keys())
+        this.send({ nsp, type: MESSAGE_TYPE.heartbeat });
+    });
+  }
+}
+
+// src/socket-io/base-adapter.ts
+import * as library from "socket.io-adapter";
+if (typeof library.Adapter?.prototype.broadcastWithAck !== "function")
+  throw usageError("the installed socket.io-adapter is too old for hedgerow-client/socket.io: install socket.io@4.8 and socket.io-adapter@2.5");
+var BaseAdapter = library.Adapter;
+
+// src/socket-io/local-namespaces.ts
+var LOCAL = BaseAdapter.prototype;
+
+class LocalNamespaces {
+  #adapters = new Map;
+  get isEmpty() {
+    return this.#adapters.size === 0;
+  }
+  get hasSockets() {
+    return [...this.#adapters.values()].flat().some(({ sids }) => sids.size > 0);
+  }
+  has(name) {
+    return this.#adapters.has(name);
+  }
+  add(adapter) {
+    const { name } = adapter.nsp;
+    const others = this.#named(name).filter(({ nsp }) => nsp !== adapter.nsp);
+    this.#adapters.set(name, [...others, adapter]);
+  }
+  remove(adapter) {
+    const { name } = adapter.nsp;
+    const others = this.#named(name).filter((each) => each !== adapter);
+    if (others.length > 0)
+      this.#adapters.set(name, others);
+    else
+      this.#adapters.delete(name);
+  }
+  apply({ nsp, type, data = {} }, opts) {
+    const { packet, rooms = [], close = false } = data;
+    for (const adapter of this.#named(nsp)) {
+      if (type === MESSAGE_TYPE.broadcast)
+        LOCAL.broadcast.call(adapter, packet, opts);
+      else if (type === MESSAGE_TYPE.join)
+        LOCAL.addSockets.call(adapter, opts, rooms);
+      else if (type === MESSAGE_TYPE.leave)
+        LOCAL.delSockets.call(adapter, opts, rooms);
+      else if (type === MESSAGE_TYPE.disconnect)
+        LOCAL.disconnectSockets.call(adapter, opts, close);
+    }
+  }
+  broadcastWithAck(name, packet, opts, onAck) {
+    let total = 0;
+    for (const adapter of this.#named(name))
+      LOCAL.broadcastWithAck.call(adapter, packet, opts, (count) => total += count, onAck);
+    return total;
+  }
+  async fetchSockets(name, opts) {
+    const fetched = this.#named(name).map((adapter) => LOCAL.fetchSockets.call(adapter, opts));
+    return (await Promise.all(fetched)).flat();
+  }
+  handle(message, respond) {
+    const { nsp, type, data = {} } = message;
+    const isRequest = data.requestId !== undefined;
+    const adapter = this.#named(nsp).at(-1);
+    if (adapter === undefined) {
+      if (data.asksAll)
+        respond(MESSAGE_TYPE.noNamespace, {});
+      return;
+    }
+    const opts = decodeOptions(data.opts);
+    if (type === MESSAGE_TYPE.fetchSockets) {
+      this.fetchSockets(nsp, opts).then((sockets) => respond(MESSAGE_TYPE.sockets, { sockets: sockets.map(describeSocket) }));
+    } else if (type === MESSAGE_TYPE.serverSideEmit) {
+      const ack = (packet) => respond(MESSAGE_TYPE.serverSideAck, { packet });
+      const packet = data.packet;
+      adapter.nsp._onServerSideEmit(isRequest ? [...packet, onlyOnce(ack)] : packet);
+    } else if (type === MESSAGE_TYPE.broadcast && isRequest) {
+      const onAck = (packet) => respond(MESSAGE_TYPE.clientAck, { packet });
+      const clientCount = this.broadcastWithAck(nsp, data.packet, opts, onAck);
+      respond(MESSAGE_TYPE.clientCount, { clientCount });
+    } else
+      this.apply(message, opts);
+  }
+  #named(name) {
+    return this.#adapters.get(name) ?? [];
+  }
+}
+function describeSocket({ id, handshake, rooms, data }) {
+  return { id, handshake: { ...handshake, sessionStore: undefined }, rooms: [...rooms], data };
+}
+function onlyOnce(ack) {
+  let wasCalled = false;
+  return (value) => {
+    if (!wasCalled)
+      ack(value);
+    wasCalled = true;
+  };
+}
+
+// src/socket-io/pending-request.ts
+var MAX_GREETING_MS = 1000;
+
+class PendingRequest {
+  clock;
+  nsp;
+  timeoutMs;
+  listener;
+  onEnd;
+  #responses = [];
+  #responders = new Set;
+  #missing = null;
+  #missingAcks = 0;
+  #isSettled = false;
+  #mayHaveLostResponse = false;
+  #timeout;
+  #greetingWait = null;
+  constructor(clock, nsp, timeoutMs, listener, onEnd) {
+    this.clock = clock;
+    this.nsp = nsp;
+    this.timeoutMs = timeoutMs;
+    this.listener = listener;
+    this.onEnd = onEnd;
+    this.#timeout = clock.schedule(timeoutMs, () => {
+      this.#missingAcks = 0;
+      this.settle(this.#timeoutError());
+    });
+  }
+  expect(servers, hasNamespace) {
+    if (this.#isSettled)
+      return;
+    this.#missing = new Set(servers.filter((server) => !this.#responders.has(server)));
+    this.#greetingWait = this.clock.schedule(Math.min(MAX_GREETING_MS, this.timeoutMs / 3), () => {
+      for (const server of servers)
+        if (!hasNamespace(server))
+          this.onServerLeft(server);
+    });
+    this.#settleIfComplete();
+  }
+  onResponse(server, { type, data = {} }) {
+    if (data.error !== undefined) {
+      this.settle(new HedgerowError(data.error.code, data.error.error));
+      return;
+    }
+    if (type === MESSAGE_TYPE.clientAck) {
+      if (!this.#responders.has(server))
+        return;
+      this.#missingAcks--;
+      this.listener.onAck?.(data.packet);
+    } else if (!this.#isSettled && !this.#responders.has(server)) {
+      this.#responders.add(server);
+      this.#missing?.delete(server);
+      this.#missingAcks += data.clientCount ?? 0;
+      if (type !== MESSAGE_TYPE.noNamespace)
+        this.#responses.push(data);
+    }
+    this.#settleIfComplete();
+  }
+  onServerLeft(server) {
+    if (this.#missing?.delete(server))
+      this.#settleIfComplete();
+  }
+  onResponsesLost() {
+    this.#mayHaveLostResponse = true;
+  }
+  settle(error) {
+    if (this.#missingAcks <= 0) {
+      this.#timeout.cancel();
+      this.onEnd();
+    }
+    if (this.#isSettled)
+      return;
+    this.#isSettled = true;
+    this.#greetingWait?.cancel();
+    this.listener.onResponses(error, this.#responses);
+  }
+  #settleIfComplete() {
+    if (this.#missing?.size === 0)
+      this.settle(null);
+  }
+  #timeoutError() {
+    const problem = `timeout reached: missing ${this.#missing?.size ?? "all"} responses`;
+    const cause = ", which a gap has dropped, as when they exceed 32 MiB together or this server falls 4 MiB behind: ask for less at once, or try again";
+    return new HedgerowError("timeout", this.#mayHaveLostResponse ? problem + cause : problem);
+  }
+}
+
+// src/socket-io/server-roster.ts
+var SWEEP_INTERVAL_MS = 1000;
+var MAX_SILENT_SWEEPS = 10;
+var ROLL_CALL_MS = 500;
+var MAX_ROLL_CALL_MS = 5000;
+var ROLL_CALL_STEP_MS = 100;
+
+class ServerRoster {
+  clock;
+  onRemoved;
+  #servers = new Map;
+  #rollCallEnded;
+  #rollCall = null;
+  #sweep;
+  #hasGreeted = false;
+  #hasRemovedSilent = false;
+  constructor(clock, onRemoved) {
+    this.clock = clock;
+    this.onRemoved = onRemoved;
+    this.#rollCallEnded = new ConditionVariable(clock);
+    this.#endRollCallAfter(MAX_ROLL_CALL_MS);
+    this.#sweep = this.#scheduleSweep();
+  }
+  get hasGreeted() {
+    return this.#hasGreeted;
+  }
+  onGreetingReturned() {
+    if (!this.#hasGreeted)
+      this.#endRollCallAfter(ROLL_CALL_MS);
+    this.#hasGreeted = true;
+  }
+  onGreetingAfterGap() {
+    if (!this.#hasRemovedSilent)
+      return;
+    this.#hasRemovedSilent = false;
+    this.#hasGreeted = false;
+    this.#endRollCallAfter(MAX_ROLL_CALL_MS);
+  }
+  onMessage(server, { nsp, type }) {
+    const entry = this.#servers.get(nsp)?.get(server);
+    if (type === MESSAGE_TYPE.closeNotice)
+      this.#remove(nsp, server);
+    else if (entry !== undefined)
+      entry.silentSweeps = 0;
+    else {
+      const listensSince = type === MESSAGE_TYPE.greeting ? this.clock.now() : -Infinity;
+      const entries = this.#servers.get(nsp) ?? new Map;
+      this.#servers.set(nsp, entries.set(server, { listensSince, silentSweeps: 0 }));
+    }
+  }
+  countIn(nsp) {
+    return this.#servers.get(nsp)?.size ?? 0;
+  }
+  has(nsp, server) {
+    return this.#servers.get(nsp)?.has(server) === true;
+  }
+  async respondersIn(nsp, maxWaitMs) {
+    const askedAt = this.clock.now();
+    if (this.#rollCall !== null)
+      await this.#rollCallEnded.wait(maxWaitMs);
+    const entries = [nsp, WHOLE_SERVER].flatMap((name) => [...this.#servers.get(name) ?? []]);
+    return [...new Map(entries)].filter(([, { listensSince }]) => listensSince <= askedAt).map(([server]) => server);
+  }
+  stop() {
+    this.#sweep.cancel();
+    this.#rollCall?.cancel();
+  }
+  #endRollCallAfter(ms) {
+    this.#rollCall?.cancel();
+    this.#rollCall = this.clock.schedule(ROLL_CALL_STEP_MS, () => {
+      if (ms > ROLL_CALL_STEP_MS)
+        return this.#endRollCallAfter(ms - ROLL_CALL_STEP_MS);
+      this.#rollCall = null;
+      this.#rollCallEnded.wakeAll();
+    });
+  }
+  #scheduleSweep() {
+    return this.clock.schedule(SWEEP_INTERVAL_MS, () => {
+      this.#sweep = this.#scheduleSweep();
+      for (const [nsp, entries] of this.#servers) {
+        for (const [server, entry] of entries) {
+          if (++entry.silentSweeps <= MAX_SILENT_SWEEPS)
+            continue;
+          this.#hasRemovedSilent = true;
+          this.#remove(nsp, server);
+        }
+      }
+    });
+  }
+  #remove(nsp, server) {
+    const entries = this.#servers.get(nsp);
+    if (entries?.delete(server) !== true)
+      return;
+    if (entries.size === 0)
+      this.#servers.delete(nsp);
+    this.onRemoved(server);
+  }
 }
 
 // src/socket-io/message-lines.ts
@@ -833,197 +1163,465 @@ function replaceBinary(value, textOf, mayCallToJson = true) {
 }
 
 // src/socket-io/server-topics.ts
-var CLOSE_GRACE_MS = 5000;
-var WARNING_INTERVAL_MS = 1e4;
-var GAP_INTERVAL_MS = 5000;
 var LOSS_NOTICE = "lost";
+var LOSS_NOTICE_RETRY_MS = 5000;
 
 class ServerTopics {
   settings;
-  serverId;
+  log;
+  #serverId;
   #eventsTopic;
-  #adapters = new Map;
   #sender;
-  #closed = new AbortController;
-  #unconfirmed;
-  #warnedAt = new Map;
   #owesLossNotice = false;
   #hasSentSinceNotice = false;
-  #gapRecovery;
-  constructor(settings) {
+  #noticeRetry = null;
+  constructor(settings, log) {
     this.settings = settings;
-    this.serverId = settings.random.id();
+    this.log = log;
+    this.#serverId = settings.random.id();
     this.#eventsTopic = `${settings.prefix}/events`;
-    this.#sender = new BatchSender(settings, this.serverId, (error, events) => this.#onPublishFailed(error, events));
-    this.#gapRecovery = new SpacedCall(settings.clock, GAP_INTERVAL_MS, () => void this.#recoverFromGap());
-    this.#unconfirmed = new Set([this.#eventsTopic, this.#responsesTopicOf(this.serverId)]);
-    for (const topic of this.#unconfirmed)
-      this.#follow(topic);
+    this.#sender = new BatchSender(settings, this.#serverId, (error, events) => this.#onPublishFailed(error, events));
   }
-  get isClosed() {
-    return this.#adapters.size === 0;
+  listen(events, responses) {
+    const stopped = new AbortController;
+    const readers = new Map([
+      [this.#eventsTopic, events],
+      [this.#responsesTopicOf(this.#serverId), responses]
+    ]);
+    const unconfirmed = new Set(readers.keys());
+    this.#sender.pause();
+    for (const [topic, reader] of readers) {
+      this.#follow(topic, reader, stopped.signal, () => {
+        if (unconfirmed.delete(topic) && unconfirmed.size === 0)
+          this.#sender.resume();
+      });
+    }
+    return () => {
+      stopped.abort();
+      this.#sender.resume();
+    };
   }
-  add(adapter) {
-    this.#adapters.set(adapter.nsp.name, adapter);
+  sendToAll(kind, ...messages) {
+    try {
+      this.#send(this.#eventsTopic, kind, messages);
+      return null;
+    } catch (error) {
+      this.#onPublishFailed(error, kind === "event" && HedgerowError.is(error) ? 1 : 0);
+      return error;
+    }
   }
-  has(adapter) {
-    return this.#adapters.get(adapter.nsp.name) === adapter;
+  sendTo(serverId, response) {
+    this.#send(this.#responsesTopicOf(serverId), "control", [response]);
   }
-  async remove(adapter) {
-    this.#adapters.delete(adapter.nsp.name);
-    if (!this.isClosed)
-      return;
-    await this.#sender.close(CLOSE_GRACE_MS);
-    this.#closed.abort();
-    this.#gapRecovery.cancel();
-  }
-  sendToAll(message) {
-    this.#send(this.#eventsTopic, message, "data" in message ? "event" : "control");
-    this.#repeatCloseNotice(message);
-  }
-  sendTo(serverId, message) {
-    this.#send(this.#responsesTopicOf(serverId), message, "control");
-    this.#repeatCloseNotice(message);
-  }
-  #repeatCloseNotice({ nsp }) {
-    if (this.#adapters.has(nsp))
-      return;
-    this.#send(this.#eventsTopic, { nsp, type: MessageType2.ADAPTER_CLOSE }, "control");
+  async flush(graceMs) {
+    if (this.#owesLossNotice)
+      this.#queueLossNotice();
+    await this.#sender.flush(graceMs);
   }
   #responsesTopicOf(serverId) {
     return `${this.settings.prefix}/responses/${serverId}`;
   }
-  #send(topic, message, kind) {
+  #send(topic, kind, messages) {
     if (this.#owesLossNotice)
       this.#queueLossNotice();
     this.#hasSentSinceNotice = true;
-    try {
-      this.#sender.add(topic, encodeLine(message, this.settings.random), kind);
-    } catch (error) {
-      this.#onPublishFailed(error, kind === "event" && HedgerowError.is(error) ? 1 : 0);
-    }
+    const lines = messages.map((message) => encodeLine(message, this.settings.random));
+    this.#sender.add(topic, lines.join(`
+`), kind);
   }
   #onPublishFailed(error, events) {
-    this.#warn("a publish has failed, so other servers may miss events", errorFields(error));
+    this.log.warn("a publish has failed, so other servers may miss events", errorFields(error));
     if (events === 0)
       return;
     this.#owesLossNotice = true;
     if (this.#hasSentSinceNotice)
       this.#queueLossNotice();
+    else if (!HedgerowError.is(error, "stopped"))
+      this.#scheduleNoticeRetry();
+  }
+  #scheduleNoticeRetry() {
+    const retry = () => this.#queueLossNotice();
+    this.#noticeRetry ??= this.settings.clock.schedule(LOSS_NOTICE_RETRY_MS, retry, "background");
   }
   #queueLossNotice() {
     this.#owesLossNotice = false;
     this.#hasSentSinceNotice = false;
+    this.#noticeRetry?.cancel();
+    this.#noticeRetry = null;
     try {
       this.#sender.add(this.#eventsTopic, LOSS_NOTICE);
     } catch (error) {
       this.#onPublishFailed(error, 1);
     }
   }
-  async #follow(topic) {
+  async #follow(topic, reader, signal, onConfirmed) {
     const { cluster, clock, random } = this.settings;
-    const { signal } = this.#closed;
-    const assembler = new BatchAssembler(clock, () => this.#reportGap(topic, "a large event is incomplete"));
+    const assembler = new BatchAssembler(clock, () => reader.onGap("a large event is incomplete"));
     for (let failures = 0;!signal.aborted; failures++) {
       try {
         const messages = await cluster.subscribe(topic, { signal });
-        this.#onSubscribed(topic, failures);
+        if (signal.aborted)
+          return;
+        onConfirmed();
+        if (failures > 0)
+          reader.onGap("the subscription began late");
+        else
+          reader.onSubscribed?.();
         for await (const { gap, data } of messages) {
           if (gap) {
             assembler.clear();
-            this.#reportGap(topic, "the subscription has a gap");
+            reader.onGap("the subscription has a gap");
           } else
-            this.#receivePart(topic, data, assembler);
+            this.#receivePart(reader, data, assembler);
         }
       } catch (error) {
         if (signal.aborted)
           return;
         if (HedgerowError.is(error, "stopped")) {
-          this.#warn("the client has closed before the server: await io.close() first");
+          this.log.warn("the client has closed before the server: await io.close() first");
           return;
         }
-        this.#warn("cannot subscribe: trying again", errorFields(error));
+        this.log.warn("cannot subscribe: trying again", errorFields(error));
       } finally {
         assembler.clear();
       }
       await new ConditionVariable(clock).wait(backoffMs(random, failures, 100, 2000), signal);
     }
   }
-  #onSubscribed(topic, failures) {
-    if (this.#unconfirmed.delete(topic) && this.#unconfirmed.size === 0)
-      this.#sender.start();
-    const hasSockets = [...this.#adapters.values()].some(({ sids }) => sids.size > 0);
-    if (failures > 0 || hasSockets)
-      this.#reportGap(topic, "the subscription began late");
-  }
-  #receivePart(topic, data, assembler) {
+  #receivePart(reader, data, assembler) {
     const part = readPart(data);
-    if (part === null)
-      this.#reportGap(topic, "a message has an unknown format: update this client, or give each application its own prefix");
-    if (part === null || part.sender === this.serverId)
-      return;
-    for (const line of assembler.add(part)?.toString().split(`
-`) ?? []) {
-      if (line === LOSS_NOTICE)
-        this.#reportGap(topic, "another server has failed to publish");
-      else
-        this.#receiveLine(part.sender, line);
+    if (part === null) {
+      const fix = "update this client, or give each application its own prefix";
+      reader.onGap(`a message has an unknown format: ${fix}`);
+    } else if (part.sender === this.#serverId)
+      reader.onEcho?.();
+    else {
+      for (const line of assembler.add(part)?.toString().split(`
+`) ?? [])
+        this.#receiveLine(reader, part.sender, line);
     }
   }
-  #receiveLine(sender, line) {
+  #receiveLine(reader, sender, line) {
     try {
-      const message = decodeLine(line);
-      message.uid = sender;
-      this.#adapters.get(message.nsp)?.onMessage(message);
+      if (line === LOSS_NOTICE)
+        reader.onGap("another server has failed to publish");
+      else
+        reader.onMessage(sender, decodeLine(line));
     } catch (error) {
-      this.#logError("the handling of another server's event has failed", error);
+      this.log.error("the handling of another server's event has failed", error);
     }
   }
-  #reportGap(topic, cause) {
-    if (topic !== this.#eventsTopic)
+}
+
+// src/socket-io/clustered-server.ts
+var CLOSE_GRACE_MS = { requests: 2000, events: 5000 };
+var GAP_INTERVAL_MS = 5000;
+
+class ClusteredServer {
+  settings;
+  namespaces = new LocalNamespaces;
+  #log;
+  #topics;
+  #heartbeats;
+  #gapRecovery;
+  #requests = new Map;
+  #requestsEnded;
+  #listening = null;
+  #closing = null;
+  constructor(settings) {
+    this.settings = settings;
+    const { clock } = settings;
+    this.#log = new AdapterLog(settings);
+    this.#topics = new ServerTopics(settings, this.#log);
+    this.#heartbeats = new Heartbeats(clock, (beat) => this.#topics.sendToAll("control", beat));
+    this.#gapRecovery = new SpacedCall(clock, GAP_INTERVAL_MS, () => void this.#recoverFromGap());
+    this.#requestsEnded = new ConditionVariable(clock);
+    if (settings.emitOnly)
       return;
-    this.#warn("a gap: this server may have missed events", { cause });
+    this.#listen();
+    this.#heartbeats.add(WHOLE_SERVER);
+  }
+  get isClosed() {
+    return this.#closing !== null;
+  }
+  get #isCounted() {
+    return this.#heartbeats.has(WHOLE_SERVER);
+  }
+  serverCount(nsp) {
+    return 1 + (this.#listening?.roster.countIn(nsp) ?? 0);
+  }
+  add(adapter) {
+    this.namespaces.add(adapter);
+    if (this.#isCounted)
+      this.#heartbeats.add(adapter.nsp.name);
+  }
+  async remove(adapter) {
+    const { name } = adapter.nsp;
+    this.namespaces.remove(adapter);
+    if (!this.namespaces.has(name))
+      this.#heartbeats.remove(name);
+    if (name === "/" || this.namespaces.isEmpty)
+      this.#closing ??= this.#close();
+    await this.#closing;
+  }
+  onSocket() {
+    if (this.settings.emitOnly)
+      this.#log.warn("a socket has connected, and gets no events of other servers: remove emitOnly");
+  }
+  send(message) {
+    const { nsp, type } = message;
+    const isEvent = type !== MESSAGE_TYPE.fetchSockets && type !== MESSAGE_TYPE.greeting;
+    return this.#topics.sendToAll(isEvent ? "event" : "control", message, ...this.#noticesFor(nsp));
+  }
+  request(message, timeoutMs, listener) {
+    const { clock, random } = this.settings;
+    const { nsp } = message;
+    const roster = this.#listening?.roster ?? this.#listen();
+    if (!this.#isCounted) {
+      for (const name of [WHOLE_SERVER, nsp])
+        this.send({ nsp: name, type: MESSAGE_TYPE.greeting });
+    }
+    const requestId = random.id();
+    const request = new PendingRequest(clock, nsp, timeoutMs, listener, () => {
+      this.#requests.delete(requestId);
+      if (this.#requests.size === 0)
+        this.#onRequestsEnded();
+    });
+    this.#requests.set(requestId, request);
+    const error = this.send({ ...message, data: { ...message.data, requestId, asksAll: true } });
+    roster.respondersIn(nsp, error === null ? timeoutMs / 2 : 0).then((servers) => {
+      if (error !== null)
+        return request.settle(HedgerowError.from(error));
+      if (!roster.hasGreeted)
+        this.#log.warn("no node has responded yet, so a request covers only this server");
+      request.expect(servers, (server) => roster.has(nsp, server));
+    });
+  }
+  #noticesFor(nsp) {
+    return this.#heartbeats.has(nsp) ? [] : [{ nsp, type: MESSAGE_TYPE.closeNotice }];
+  }
+  #listen() {
+    const roster = new ServerRoster(this.settings.clock, (server) => {
+      if (roster.has(WHOLE_SERVER, server))
+        return;
+      for (const request of this.#requests.values())
+        if (!roster.has(request.nsp, server))
+          request.onServerLeft(server);
+    });
+    const stop = this.#topics.listen({
+      onMessage: (sender, message) => {
+        roster.onMessage(sender, message);
+        if (this.#isCounted)
+          this.#handle(sender, message);
+      },
+      onGap: (cause) => this.#reportGap(cause),
+      onSubscribed: () => {
+        if (this.namespaces.hasSockets)
+          this.#reportGap("the subscription began late");
+      },
+      onEcho: () => roster.onGreetingReturned()
+    }, {
+      onMessage: (sender, response) => this.#takeResponse(sender, response),
+      onGap: () => {
+        for (const request of this.#requests.values())
+          request.onResponsesLost();
+      }
+    });
+    this.#listening = { roster, stop };
+    return roster;
+  }
+  #handle(sender, message) {
+    const { nsp, type, data } = message;
+    if (type === MESSAGE_TYPE.greeting)
+      this.#heartbeats.onGreeting(nsp);
+    if (data === undefined)
+      return;
+    const { requestId = "" } = data;
+    this.namespaces.handle(message, (type, fields) => {
+      this.#respond(sender, { nsp, type, data: { requestId, ...fields } });
+      if (data.asksAll)
+        return;
+      for (const notice of this.#noticesFor(nsp))
+        this.#topics.sendToAll("control", notice);
+    });
+  }
+  #respond(server, response) {
+    try {
+      this.#topics.sendTo(server, response);
+    } catch (thrown) {
+      const error = errorFields(responseError(thrown));
+      this.#log.warn("a response has failed", error);
+      if (response.type === MESSAGE_TYPE.failure)
+        return;
+      const data = { requestId: response.data?.requestId ?? "", error };
+      this.#respond(server, { nsp: response.nsp, type: MESSAGE_TYPE.failure, data });
+    }
+  }
+  #takeResponse(sender, response) {
+    const { requestId = "", error } = response.data ?? {};
+    if (error !== undefined)
+      this.#log.warn("a request has failed at another server", error);
+    this.#requests.get(requestId)?.onResponse(sender, response);
+  }
+  #onRequestsEnded() {
+    this.#requestsEnded.wakeAll();
+    if (!this.#isCounted)
+      afterTick(() => this.#stopListeningIfUnused());
+  }
+  #stopListeningIfUnused() {
+    if (this.#requests.size > 0)
+      return;
+    this.#listening?.roster.stop();
+    this.#listening?.stop();
+    this.#listening = null;
+  }
+  async #close() {
+    const nextTick = () => new Promise((resolve) => afterTick(resolve));
+    this.#heartbeats.stop();
+    this.#gapRecovery.cancel();
+    await nextTick();
+    const { clock } = this.settings;
+    const deadline = clock.now() + CLOSE_GRACE_MS.requests;
+    while (this.#requests.size > 0 && clock.now() < deadline) {
+      await this.#requestsEnded.wait(deadline - clock.now());
+      await nextTick();
+    }
+    await this.#topics.flush(CLOSE_GRACE_MS.events);
+    this.#stopListeningIfUnused();
+  }
+  #reportGap(cause) {
+    if (!this.#isCounted)
+      return;
+    this.#log.warn("a gap: this server may have missed events", { cause });
     this.#gapRecovery.request();
   }
   async #recoverFromGap() {
-    for (const adapter of this.#adapters.values())
-      adapter.init();
+    this.#heartbeats.greetAgain();
+    this.#listening?.roster.onGreetingAfterGap();
     try {
       await this.settings.onGap?.();
     } catch (error) {
-      this.#logError("onGap has failed", error);
+      this.#log.error("onGap has failed", error);
     }
   }
-  #warn(message, fields = {}) {
-    const { clock, logger, prefix } = this.settings;
-    const kind = `${message} ${fields.code ?? fields.cause}`;
-    if (clock.now() - (this.#warnedAt.get(kind) ?? -Infinity) < WARNING_INTERVAL_MS)
-      return;
-    this.#warnedAt.set(kind, clock.now());
-    logger.warn(`Socket.IO adapter: ${message}`, { prefix, ...fields });
+}
+function responseError(cause) {
+  const { code, message } = HedgerowError.from(cause);
+  if (code !== "too_large")
+    return new HedgerowError(code, `a server cannot respond: ${message}`);
+  const problem = `a server's response exceeds the limit of ${MAX_LINE_BYTES / 2 ** 20} MiB`;
+  const fix = "fetch fewer sockets at once, as with io.in(room), or acknowledge with less data";
+  return new HedgerowError(code, `${problem}: ${fix}`);
+}
+
+// src/socket-io/namespace-adapter.ts
+var DEFAULT_TIMEOUT_MS = 5000;
+
+class NamespaceAdapter extends BaseAdapter {
+  server;
+  #isOpen = true;
+  constructor(namespace, server) {
+    super(namespace);
+    this.server = server;
+    server.add(this);
   }
-  #logError(message, error) {
-    const { logger, prefix } = this.settings;
-    const stack = error instanceof Error ? error.stack : undefined;
-    logger.error(`Socket.IO adapter: ${message}`, { prefix, ...errorFields(error), stack });
+  addAll(id, rooms) {
+    if (!this.#isOpen)
+      this.server.add(this);
+    this.#isOpen = true;
+    this.server.onSocket();
+    return super.addAll(id, rooms);
+  }
+  close() {
+    this.#isOpen = false;
+    return this.server.remove(this);
+  }
+  async serverCount() {
+    return this.server.serverCount(this.nsp.name);
+  }
+  broadcast(packet, opts) {
+    return this.#applyEverywhere(MESSAGE_TYPE.broadcast, opts, { packet });
+  }
+  addSockets(opts, rooms) {
+    return this.#applyEverywhere(MESSAGE_TYPE.join, opts, { rooms });
+  }
+  delSockets(opts, rooms) {
+    return this.#applyEverywhere(MESSAGE_TYPE.leave, opts, { rooms });
+  }
+  disconnectSockets(opts, close) {
+    return this.#applyEverywhere(MESSAGE_TYPE.disconnect, opts, { close });
+  }
+  broadcastWithAck(packet, opts, onClientCount, onAck) {
+    const { name } = this.nsp;
+    let total = 0;
+    if (!opts.flags?.local) {
+      const request = this.#messageOf(MESSAGE_TYPE.broadcast, opts, { packet });
+      this.server.request(request, opts.flags?.timeout ?? 0, {
+        onAck,
+        onResponses(error, responses) {
+          for (const { clientCount = 0 } of responses)
+            total += clientCount;
+          if (error === null)
+            onClientCount(total);
+        }
+      });
+    }
+    total += this.server.namespaces.broadcastWithAck(name, packet, opts, onAck);
+    for (let others = this.server.serverCount(name) - 1;others > 0; others--)
+      onClientCount(0);
+    if (opts.flags?.local)
+      onClientCount(total);
+  }
+  async fetchSockets(opts) {
+    const local = this.server.namespaces.fetchSockets(this.nsp.name, opts);
+    if (opts.flags?.local)
+      return await local;
+    const request = this.#messageOf(MESSAGE_TYPE.fetchSockets, opts, {});
+    const responses = await new Promise((resolve, reject) => this.server.request(request, opts.flags?.timeout || DEFAULT_TIMEOUT_MS, {
+      onResponses: (error, responses) => error === null ? resolve(responses) : reject(error)
+    }));
+    return [...await local, ...responses.flatMap(({ sockets = [] }) => sockets)];
+  }
+  async serverSideEmit(packet) {
+    const ack = packet.at(-1);
+    const message = { nsp: this.nsp.name, type: MESSAGE_TYPE.serverSideEmit, data: { packet } };
+    if (typeof ack !== "function")
+      return void this.server.send(message);
+    packet.pop();
+    this.server.request(message, DEFAULT_TIMEOUT_MS, {
+      onResponses(error, responses) {
+        const values = responses.map((response) => response.packet);
+        ack(error, values);
+      }
+    });
+  }
+  #applyEverywhere(type, opts, fields) {
+    const message = this.#messageOf(type, opts, fields);
+    if (!opts.flags?.local)
+      this.server.send(message);
+    this.server.namespaces.apply(message, opts);
+    return Promise.resolve();
+  }
+  #messageOf(type, opts, fields) {
+    return { nsp: this.nsp.name, type, data: { opts: encodeOptions(opts), ...fields } };
   }
 }
 
 // src/socket-io/index.ts
 function createAdapter(cluster, options = {}) {
   const settings = settingsOf(cluster, options);
-  const topicsByServer = new WeakMap;
+  const servers = new WeakMap;
   return function adapterOf(namespace) {
     if (namespace.server.opts?.connectionStateRecovery) {
       const problem = "createAdapter: topics store no events for connectionStateRecovery";
       throw usageError(`${problem}: remove that option of the server`);
     }
-    let topics = topicsByServer.get(namespace.server);
-    if (topics === undefined || topics.isClosed) {
-      topics = new ServerTopics(settings);
-      topicsByServer.set(namespace.server, topics);
+    let server = servers.get(namespace.server);
+    if (server === undefined || server.isClosed && namespace.name === "/") {
+      server = new ClusteredServer(settings);
+      servers.set(namespace.server, server);
     }
-    return new NamespaceAdapter(namespace, topics, settings.clock);
+    return new NamespaceAdapter(namespace, server);
   };
 }
 export {

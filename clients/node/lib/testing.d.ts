@@ -35,7 +35,7 @@ interface CallableActor<State extends object = object, Methods = unknown> {
 type ActorCalls<Methods> = {
     readonly [Name in keyof Methods]: NonNullable<Methods[Name]["~call" & keyof Methods[Name]]>;
 };
-/** The two arguments of the SQL function that `hedgerow schema inbox` creates: the actor's key, and the call as JSON. */
+/** The two arguments of the SQL function that queues a call: the actor's key, and the call as JSON. */
 type QueuedCall = [key: string, message: string];
 
 interface OfflineKeyOptions<State extends object, Node = unknown> {

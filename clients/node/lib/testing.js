@@ -1326,7 +1326,7 @@ function checkedKeyState(what, given, initialFields = "required") {
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
   const named = checkedAlarms(`${what}.alarms`, handlers);
-  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers, named.namedHandlers.size);
+  checkAlarmLimit(`${what}.maxConcurrentAlarms`, handlers.maxConcurrentAlarms);
   const handleMessage = (state, data, step) => handlers.onMessage(state, data, step);
   if (onAlarm === undefined) {
     if (alarmTimeoutMs === undefined)
@@ -1357,12 +1357,9 @@ function checkedAlarms(what, { alarms = {} }) {
   }
   return { namedAlarms: alarmPoliciesOf(what, declared), namedHandlers };
 }
-function checkAlarmLimit(what, handlers, names) {
-  const { maxConcurrentAlarms: limit, onAlarm } = handlers;
+function checkAlarmLimit(what, limit) {
   if (limit === undefined)
     return;
-  if (onAlarm === undefined && names === 0)
-    throw usageError(`${what} has no effect without onAlarm: add one, or drop it`);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
 }

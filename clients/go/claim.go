@@ -77,7 +77,8 @@ type claim struct {
 	renewedAt time.Time
 	// The error of the last renewal that has failed without a block of this process. nil after a success.
 	renewalFailure *Error
-	// Whether the next renewal must be the claim's own call: to confirm the grant, or to learn why a shared one has failed.
+	// Whether the next renewal must be the claim's own call: to confirm the grant, to get a whole lease, or to learn why a
+	// shared request has left it out.
 	needsOwnCall bool
 }
 

@@ -6,7 +6,7 @@ const MAX_UNSHARED_CLAIMS = 16;
 /** A request that was sent soon after its group's previous one, which was still open. */
 export interface Duplicate {
   readonly sentAt: number;
-  /** Its share of the client's limit; 0 for any other request. */
+  /** The request's share of the client's limit. It is 0 if the request is no duplicate. */
   readonly weight: number;
 }
 

@@ -47,14 +47,19 @@ const TABLE = `SELECT relnamespace::regnamespace::text AS schema, to_regclass($2
         THEN coalesce(pg_sequence_last_value(name::regclass), 0) < ${FIRST_CLOCK_SEQ} END) AS "hasNewSequence"
   FROM pg_class WHERE oid = to_regclass($1::text)`;
 
-/** Also selects the names of all tables like the inbox $1, since `to_regclass` fails for a schema that this user may not use. */
+/**
+ * Also selects the names of all tables like the inbox $1, since `to_regclass` fails for a schema that this user may not use.
+ * Any role can imitate a function's text, and a repair would give the copy the rights of the tables' owner. So a function
+ * counts only if its owner may write the log table $2.
+ */
 const FUNCTIONS = `SELECT format('%s.%I', pronamespace::regnamespace, proname) AS "sqlName", prosrc AS body,
     pronamespace::regnamespace::text AS schema, obj_description(oid, 'pg_proc') AS comment,
     pg_has_role(proowner, 'USAGE') AS "isOwner", has_schema_privilege(pronamespace, 'CREATE') AS "mayCreate",
     ARRAY(SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
       FROM aclexplode(coalesce(proacl, acldefault('f', proowner))) WHERE grantee <> proowner) AS grantees,
     ARRAY(SELECT format('%s."%s"', relnamespace::regnamespace, relname) FROM pg_class WHERE relname = $1::text::name) AS inboxes
-  FROM pg_proc WHERE prosecdef AND strpos(prosrc, format('."%s" (id, key, message)', $1::text)) > 0 ORDER BY 1`;
+  FROM pg_proc WHERE prosecdef AND strpos(prosrc, format('."%s" (id, key, message)', $1::text)) > 0
+    AND has_table_privilege(proowner, to_regclass($2::text), 'INSERT') ORDER BY 1`;
 
 /** The roles with the names $1. $2 is the log table. */
 const ROLES = `SELECT name, quote_ident(name) AS "sqlName", r.oid IS NOT NULL AS exists,
@@ -82,12 +87,12 @@ export async function readInboxTable(
 /** The functions that fill the inbox in this schema, and those whose inbox is gone. */
 export async function readQueueFunctions(
   lane: ConnectionLane,
-  { logName }: Tables,
+  { log, logName }: Tables,
   { schema }: InboxTable,
   call: CallOptions,
 ): Promise<QueueFunction[]> {
   const name = `${logName}_inbox`;
-  const rows = await lane.read<FunctionRow>(WHAT, call, FUNCTIONS, [name]);
+  const rows = await lane.read<FunctionRow>(WHAT, call, FUNCTIONS, [name, log]);
   return rows.flatMap((row): QueueFunction[] => {
     const body = parseFunctionBody(row.body);
     if (body === null) return [];

@@ -170,6 +170,24 @@ describeWithPostgres("nodes with --inbox", () => {
     await expect(service(QUEUE, ["other/a", "1"])).rejects.toThrow("permission denied");
   });
 
+  test("a superuser's node does not replace another role's function that looks like one of 0.10.0", async () => {
+    const { urlOf, serviceRole, superuser, service, printInbox, owner, rows } =
+      await inboxDatabase();
+    await owner(await printInbox("lists/"));
+    await superuser(`CREATE SCHEMA own AUTHORIZATION ${serviceRole};
+      GRANT CREATE ON SCHEMA own TO PUBLIC`);
+    await service(`CREATE FUNCTION own.copy(key text, message text) RETURNS text LANGUAGE plpgsql SECURITY DEFINER AS $$
+      DECLARE
+        actor_prefix CONSTANT text := 'lists/';
+      BEGIN
+        INSERT INTO hedgerow."logtable_inbox" (id, key, message) VALUES (gen_random_uuid(), key, message);
+        RETURN '';
+      END $$`);
+    await startPod(`${urlOf("postgres")}?schema=hedgerow`);
+    await expect(service("SELECT own.copy('lists/a', '1')")).rejects.toThrow("permission denied");
+    expect(await rows()).toEqual([]);
+  });
+
   test.each([
     ["test-node", [], true],
     ["serve", ["--queue-functions"], true],

@@ -71,8 +71,9 @@ export class Drainer {
     return taken;
   }
 
-  /** Whether the key's owner takes no keys from this drainer, as one of 0.10.0 does. */
+  /** Whether the key is an actor whose owner takes no keys from this drainer, as one of 0.10.0 does. */
   needsStandIn(key: string): boolean {
+    if (this.options.prefixes.prefixOf(key) === null) return false;
     const owner = this.options.ownerOf(key);
     return owner !== undefined && !this.#subscriptions.has(owner);
   }

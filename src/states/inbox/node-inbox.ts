@@ -99,7 +99,7 @@ export class NodeInbox {
   }
 
   #ownKeys(): RunTarget {
-    const { owners, attempts } = this.options;
+    const { owners, attempts, prefixes } = this.options;
     return {
       has: (key) => owners.messages.owned(key) !== null,
       capacityOf: (prefix) => attempts.capacityOf(prefix),
@@ -108,6 +108,9 @@ export class NodeInbox {
         this.#runCall({ key, id: call.id, previousId }, { timeoutMs: TURN_TIMEOUT_MS }).catch(
           (error: unknown) => {
             if (HedgerowError.is(error, "moved", "stopped")) return againIn(WAIT_MS.min);
+            // The key's prefix was removed. If it returns, its first sweep names the key again.
+            if (HedgerowError.is(error, "invalid_argument") && prefixes.prefixOf(key) === null)
+              return { ...againIn(waitMsOf(call)), isResting: true };
             this.#warn(error);
             return againIn(waitMsOf(call));
           },

@@ -36,7 +36,7 @@ import {
   WAIT_MS,
   waitMsOf,
 } from "./call-rules.ts";
-import { causeOf, PROBE_EVERY_MS, RestingCalls } from "./resting-calls.ts";
+import { causeOf, PROBE_EVERY_MS, type Refuser, RestingCalls } from "./resting-calls.ts";
 
 interface QueuedAttemptsOptions extends AlarmAttemptsOptions {
   readonly inbox: InboxStore;
@@ -202,7 +202,8 @@ export class QueuedAttempts {
     hasEnded = true;
     turn.enterStage("commit");
     const refusal = lastingRefusalOf(end);
-    if (refusal !== null) return await this.#rest(prefix, row, refusal, "service");
+    if (refusal !== null)
+      return await this.#rest(prefix, row, refusal, end.kind === "failed" ? "actor" : "service");
     if (end.kind !== "uncounted") this.resting.onAccepted(prefix, causeOf(row.call));
     const recorded = this.#record(attempt, end, isProbe ? begun : row.progress).catch(
       (error: unknown) => {
@@ -220,8 +221,8 @@ export class QueuedAttempts {
 
   /**
    * Takes a permit of the node's limit on concurrent handlers of alarms and queued calls; null if none became free in
-   * time. A key prefix's queued calls have a share of their own, apart from its alarms, so neither can starve the
-   * other.
+   * time. A key prefix's queued calls have a share of their own, apart from its alarms, unless the user's limit
+   * covers both.
    */
   async #takeSlot({ turn, prefix, row }: Attempt): Promise<Disposable | null> {
     const { slots } = this.options;
@@ -349,7 +350,7 @@ export class QueuedAttempts {
     prefix: string,
     row: CallRow,
     refusal: HedgerowError,
-    by: "node" | "service",
+    by: Refuser,
   ): Promise<CallResult> {
     const { call } = row;
     const progress = restingProgress(call, refusal.message);
@@ -358,7 +359,7 @@ export class QueuedAttempts {
     this.#warnOfWait(call.key, refusal);
     if ((row.progress !== call || cause !== before) && !(await row.write(progress)))
       return againIn(0);
-    if (cause !== before) this.resting.onOutdated(prefix, before);
+    if (cause !== before) this.resting.onOutdated(prefix, before, by);
     if (this.resting.onRefused(prefix, cause, call.key, by))
       return againIn(Math.min(waitMsOf(call), PROBE_EVERY_MS));
     return { ...againIn(waitMsOf(call)), isResting: true };

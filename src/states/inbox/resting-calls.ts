@@ -23,9 +23,14 @@ export function causeOf({ key, restsFor }: Pick<StoredCall, "key" | "restsFor">)
   return Bun.hash.crc32(text.replaceAll(JSON.stringify(key), "")) || 1;
 }
 
+/** What has refused a call. "actor" means that the service runs, but lacks the method or refuses the arguments. */
+export type Refuser = "node" | "service" | "actor";
+
 interface Cause {
-  /** What the last attempt of such a call has shown on this node. "held" is a refusal by the node itself. */
-  state: "untried" | "held" | "refused" | "outdated" | "accepted";
+  /** What the last attempt of such a call has shown on this node. */
+  state: "untried" | "refused" | "outdated" | "accepted";
+  /** null until this node has seen a refusal. */
+  refusedBy: Refuser | null;
   /** The time of each probe's last refusal, by key. */
   readonly probes: Map<string, number>;
   /** Number of keys that the current sweep has named, and the last of them. */
@@ -57,14 +62,17 @@ export class RestingCalls {
 
   /** Whether the service has refused the last attempt with this cause, and will probably refuse the next. */
   isRefused(prefix: string, hash: number): boolean {
-    return hash !== 0 && this.#get(prefix, hash).state === "refused";
+    if (hash === 0) return false;
+    const { state, refusedBy } = this.#get(prefix, hash);
+    return state === "refused" && refusedBy !== "node";
   }
 
   /** Records a refusal. Returns whether the key is one of the cause's probes, and must be tried again. */
-  onRefused(prefix: string, hash: number, key: string, by: "node" | "service"): boolean {
+  onRefused(prefix: string, hash: number, key: string, by: Refuser): boolean {
     const cause = this.#get(prefix, hash);
     const { probes, usedAt: now } = cause;
-    cause.state = by === "service" ? "refused" : "held";
+    cause.state = "refused";
+    cause.refusedBy = by;
     for (const [probe, at] of probes) if (now - at > PROBE_KEPT_MS) probes.delete(probe);
     if (probes.size < PROBES || probes.has(key)) probes.set(key, now);
     return probes.has(key);
@@ -78,11 +86,15 @@ export class RestingCalls {
   }
 
   /**
-   * Records that such a call now rests for another cause. The next sweep tries them all. None is requested, since an
-   * error that differs each time would cause sweeps without a pause.
+   * Records that such a call now rests for another cause. The next sweep tries them all. One is requested only if the
+   * call has newly reached its actor, as when a restarted service lacks just this call's method. An error that differs
+   * each time would otherwise cause sweeps without a pause.
    */
-  onOutdated(prefix: string, hash: number): void {
-    if (hash !== 0) this.#end(prefix, hash, "outdated");
+  onOutdated(prefix: string, hash: number, by: Refuser): void {
+    if (hash === 0) return;
+    const { state, refusedBy } = this.#get(prefix, hash);
+    this.#end(prefix, hash, "outdated");
+    if (by === "actor" && refusedBy !== "actor" && state !== "outdated") this.onCauseGone(prefix);
   }
 
   #end(prefix: string, hash: number, state: "outdated" | "accepted"): void {
@@ -101,6 +113,7 @@ export class RestingCalls {
     const name = causes.has(hash) || causes.size < MAX_CAUSES ? hash : OTHER_CAUSES;
     const cause = causes.get(name) ?? {
       state: "untried",
+      refusedBy: null,
       probes: new Map(),
       swept: 0,
       lastKey: "",

@@ -1,5 +1,6 @@
 // A queued call waits only for its own actor. ../drainer.test.ts has the times, on a simulated clock.
 import { expect, spyOn, test } from "bun:test";
+import { RelayError } from "../../../../src/messaging/relay-error.ts";
 import { HedgerowError, Rejected } from "../../../../src/errors.ts";
 import { PeerClients } from "../../../../src/peers/peer-clients.ts";
 import { atEnd } from "../../../kit/at-end.ts";
@@ -85,6 +86,36 @@ describeWithPostgres("queued calls beside others", () => {
     await node.put("lists/a", '{"items":[]}');
     await drained();
     expect(seen).toMatchObject([{ unended: 1 }]);
+  });
+
+  test("when the service returns, its calls run at once, although the probes then lack their method", async () => {
+    const { start, queue, rows, itemsOf } = await listsDatabase();
+    let isDown = true;
+    await start((item) => {
+      if (isDown) throw new RelayError(new HedgerowError("unavailable", "the service is down"));
+      if (item === 0) throw new Rejected("hedgerow.unknown_method", "none");
+    });
+    for (const name of ["a", "b", "c", "healthy"]) {
+      await queue(`lists/${name}`, name === "healthy" ? "1" : "0");
+      await until(async () => (await rows()).every(({ error }) => error));
+    }
+    isDown = false;
+    const hasRun = async () => (await itemsOf("lists/healthy"))?.length;
+    await until("the call has run before the periodic sweep", hasRun, 15_000);
+  });
+
+  test("after its prefix is removed, a waiting call is no longer read", async () => {
+    const { start, queue, rowWith } = await listsDatabase();
+    const node = await start(() => {
+      throw new Rejected("hedgerow.unknown_method", "none");
+    });
+    await queue("lists/a", "1");
+    await rowWith("error");
+    await node.core.log.statePrefixes.remove("lists/");
+    const reads = spyOn(PostgresInbox.prototype, "nextCalls");
+    atEnd(() => reads.mockRestore());
+    await Bun.sleep(2_500);
+    expect(reads.mock.calls.length).toBeLessThan(3);
   });
 
   test("the limit of alarms also bounds queued calls, and needs no alarm handler", async () => {

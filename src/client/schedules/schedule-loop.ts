@@ -3,7 +3,6 @@ import { isExtendedCron } from "../../api/checks/cron-expression.ts";
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { blockedText } from "../../portable/block-meter.ts";
 import type { RunResult } from "../../portable/call-job.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
@@ -71,8 +70,6 @@ export interface StartedAttempt {
   readonly run: RunStatus;
   readonly token: string;
   readonly held: ClientAttempt["held"];
-  /** The cause to report if the attempt is lost. */
-  readonly lossCause: () => string;
 }
 
 /**
@@ -198,11 +195,11 @@ export class ScheduleLoop {
     return started;
   }
 
-  async #attempt({ run, token, held, lossCause }: StartedAttempt): Promise<void> {
+  async #attempt({ run, token, held }: StartedAttempt): Promise<void> {
     const { random, rules, signal, runJob, onProblem } = this.options;
     this.#acquisitionId = random.id();
     const end = signal.aborted ? NOT_CALLED : await runJob({ run, held });
-    if (end === null) return onProblem(run, `lost: ${lossCause()}`);
+    if (end === null) return onProblem(run, lossText(held.signal.reason));
     if (end.isJobRunning) {
       // Report no outcome. `FinishRun` would release the lock, and the next attempt could begin while this job still
       // runs.
@@ -254,8 +251,6 @@ export class ScheduleLoop {
     const { renewer, holding, shared, rules, onProblem } = this.options;
     const { name } = rules;
     const what = `the attempt of schedule ${JSON.stringify(name)}`;
-    let lossCause = "no node has confirmed it in time";
-    const onBlocked = (blockedMs: number) => (lossCause = blockedText(blockedMs));
     const renewal = { name, token, ownTimer: true };
     const grant: Grant = {
       id: token,
@@ -266,12 +261,16 @@ export class ScheduleLoop {
       release: async () => {}, // `FinishRun` releases the lock
     };
     try {
-      const claim = await ClientClaim.confirm(renewer, { what, onBlocked }, grant);
-      const held = Object.assign(claim, { name: lock, token });
-      return { run, token, held, lossCause: () => lossCause };
-    } catch {
-      onProblem(run, `lost: ${lossCause}`);
+      const claim = await ClientClaim.confirm(renewer, { what }, grant);
+      return { run, token, held: Object.assign(claim, { name: lock, token }) };
+    } catch (error) {
+      onProblem(run, lossText(error));
       return null;
     }
   }
+}
+
+function lossText(reason: unknown): string {
+  const { facts, message } = HedgerowError.from(reason);
+  return `lost: ${facts?.why ?? message}`;
 }

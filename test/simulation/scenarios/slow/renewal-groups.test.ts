@@ -3,6 +3,7 @@ import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { ClaimKind } from "../../../../src/client/lease/claim-kind.ts";
 import { Election } from "../../../../src/leader/election.ts";
 import { revokeLock } from "../../../../src/lock/revoke-lock.ts";
+import { silentLogger } from "../../../../src/observe/logger.ts";
 import * as timing from "../../../../src/semaphore/timing.ts";
 import { type Client, CutStory } from "../../cuts/cut-story.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
@@ -54,6 +55,14 @@ function freeze(story: HolderStory, count: number, delayMs: number): { lost: num
   const ms = story.untilAnotherLeads(story.first, LONG_MS);
   story.pass(LONG_MS - ms);
   return { lost: story.lost.length, ms };
+}
+
+function operatorOf({ cluster, first }: HolderStory) {
+  return {
+    store: cluster.database.connect().lock,
+    runtime: { clock: first.machine, random: cluster.prng.fork() },
+    shutdown: new AbortController().signal,
+  };
 }
 
 const DELAYS_MS = Array.from({ length: 20 }, (_, i) => 2_000 + 330 * i);
@@ -134,12 +143,7 @@ test("a revoked lock and a revoked permit are lost at their next renewal, and th
   story.hold("lock", 20);
   story.hold("permit", 20);
   const { claims } = story.first.core;
-  const operator = {
-    store: story.cluster.database.connect().lock,
-    runtime: { clock: story.first.machine, random: story.cluster.prng.fork() },
-    shutdown: new AbortController().signal,
-  };
-  story.value(revokeLock(operator, "lock-18", {}));
+  story.value(revokeLock(operatorOf(story), "lock-18", {}));
   story.value(claims.revokePermit("permit-18", "o", {}));
   for (const ms of [1_500, LONG_MS]) {
     story.pass(ms);
@@ -183,4 +187,20 @@ test("running jobs outlast a change to a node whose reads of the log hang", () =
   story.cluster.stop(current);
   story.pass(LONG_MS);
   expect(signals.map(({ aborted }) => aborted)).toEqual(Array(60).fill(false));
+});
+
+test("if a running job's lock is revoked, the client logs the node's cause", () => {
+  using story = new HolderStory();
+  using errors = spyOn(silentLogger, "error");
+  let lock = "";
+  story.client.api.schedule("report", "@every 1s", async ({ name, signal }) => {
+    lock = name;
+    await new Promise((resolve) => signal.addEventListener("abort", resolve));
+  });
+  story.until("the job runs", LONG_MS, () => lock !== "");
+  story.value(revokeLock(operatorOf(story), lock, {}));
+  story.pass(2_000);
+  expect(errors.mock.calls).toMatchObject([
+    [expect.any(String), { error: expect.stringMatching(/^lost: .* with this token has ended/) }],
+  ]);
 });

@@ -124,7 +124,7 @@ IF NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
 END IF;
 -- Several pods may run their migrations at once.
 PERFORM pg_advisory_xact_lock(${LOCK_CLASS}, log::oid::integer);
-SELECT prosrc INTO old_body FROM pg_proc WHERE oid = to_regprocedure(signature);
+SELECT prosrc, proowner INTO old_body, old_owner FROM pg_proc WHERE oid = to_regprocedure(signature);
 IF strpos(old_body, format('${PREFIX_LINE}', inbox, prefix)) = 0 THEN
   RAISE duplicate_function USING MESSAGE = concat('hedgerow: the function ', signature,
     ' exists for another prefix or purpose: choose another name, or drop it first');
@@ -134,6 +134,11 @@ old_inbox := substring(old_body FROM '.*INSERT INTO (.+) [(]id, key, message[)]'
 IF old_inbox <> inbox AND to_regclass(old_inbox) IS NOT NULL THEN
   RAISE duplicate_function USING MESSAGE = concat('hedgerow: the function ', signature, ' queues calls in ', old_inbox,
     ': check --store, choose another name, or drop the function first');
+END IF;
+-- Any role can imitate the body, and a replaced function keeps its grants.
+IF NOT has_table_privilege(old_owner, log, 'INSERT') THEN
+  RAISE duplicate_function USING MESSAGE = format('hedgerow: the function %s belongs to %s, who may not write the tables: drop it first, or if you trust its grants, run ALTER FUNCTION %1$s OWNER TO %3$s',
+    signature, old_owner, owner);
 END IF;
 IF (SELECT rolsuper FROM pg_roles WHERE oid = owner) THEN
   RAISE WARNING USING MESSAGE = concat('hedgerow: the function runs as the superuser ', owner,
@@ -232,6 +237,7 @@ DECLARE
   signature text := function_name || '(text, text)';
   needed text;
   old_body text;
+  old_owner regrole;
   old_inbox text;
   granted record;
 BEGIN

@@ -188,6 +188,23 @@ describeWithPostgres("nodes with --inbox", () => {
     expect(await rows()).toEqual([]);
   });
 
+  test("a superuser's node does not adopt another role's function with the flag's name", async () => {
+    const { urlOf, serviceRole, owner, service, rows, printInbox } = await inboxDatabase();
+    await owner(await printInbox("other/"));
+    await owner(`GRANT USAGE, CREATE ON SCHEMA hedgerow TO ${serviceRole}`);
+    await service(`CREATE FUNCTION hedgerow.queue_lists(key text, message text) RETURNS text
+      LANGUAGE plpgsql AS $$ DECLARE actor_prefix CONSTANT text := 'lists/'; BEGIN RETURN ''; END $$`);
+    const start = () => startPod(`${urlOf("postgres")}?schema=hedgerow`, { inbox: ["lists/"] });
+    const { node, log } = await start();
+    await node.stop();
+    await service(QUEUE, ["lists/a", "1"]);
+    expect(await rows()).toEqual([]);
+    expect(log()).toContain(`belongs to ${serviceRole}, who may not write the tables: drop it`);
+    await service("DROP FUNCTION hedgerow.queue_lists");
+    await start();
+    await expect(service(QUEUE, ["lists/a", "1"])).rejects.toThrow("permission denied");
+  });
+
   test.each([
     ["test-node", [], true],
     ["serve", ["--queue-functions"], true],

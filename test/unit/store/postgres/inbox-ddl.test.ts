@@ -99,6 +99,19 @@ describeWithPostgres("the SQL of an inbox", () => {
     expect(await rows()).toHaveLength(1);
   });
 
+  test("a function whose owner may not write the tables is refused, and keeps its grants through the advice", async () => {
+    const { name, superuser, createInbox, printInbox, queue, rows } = await inboxDatabase();
+    await createInbox("subs/");
+    await superuser(`CREATE ROLE ${name}_old; ALTER FUNCTION hedgerow.queue OWNER TO ${name}_old`);
+    const statement = await printInbox("subs/", "queue");
+    const fix = `ALTER FUNCTION hedgerow.queue(text, text) OWNER TO ${name}`;
+    await expect(superuser(statement)).rejects.toThrow(`run ${fix}`);
+    await superuser(fix);
+    await superuser(statement);
+    await queue("subs/1", "{}");
+    expect(await rows()).toHaveLength(1);
+  });
+
   test("an administrator who is no superuser learns each grant that it lacks, and then gets its function in public", async () => {
     const { server, name, superuser, connect, printInbox, rows } = await inboxDatabase();
     const admin = `${name}_admin`;

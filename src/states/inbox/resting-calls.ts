@@ -1,9 +1,12 @@
+import { INVALID_CALL, UNKNOWN_METHOD } from "../../portable/actor-arguments.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { CAUSE_CHARACTERS, type StoredCall } from "../../store/inbox-ports.ts";
 
-/** Maximum causes of a prefix that are told apart. All further ones count as one. */
+/** Maximum causes of a prefix that are told apart. All further ones of a kind count as one. */
 const MAX_CAUSES = 32;
-const OTHER_CAUSES = -1;
+/** The lowest two bits of a cause's hash are its kind, since a sweep gives the owner only the hash. */
+const KIND = { service: 1, method: 2, arguments: 3 } as const;
+const KIND_BITS = 0b11;
 /** Maximum probes of a cause. There are several, since an operator may discard one. */
 const PROBES = 3;
 /** Maximum milliseconds between two attempts of a probe. */
@@ -20,7 +23,14 @@ export function causeOf({ key, restsFor }: Pick<StoredCall, "key" | "restsFor">)
   if (restsFor === null) return 0;
   // The database counts characters, and a string counts UTF-16 units. So cut both kinds of text in the same way.
   const text = restsFor.slice(0, CAUSE_CHARACTERS).toWellFormed();
-  return Bun.hash.crc32(text.replaceAll(JSON.stringify(key), "")) || 1;
+  const hash = Bun.hash.crc32(text.replaceAll(JSON.stringify(key), ""));
+  return ((hash & ~KIND_BITS) | kindOf(text)) >>> 0;
+}
+
+/** The text of a rejection begins with its code. */
+function kindOf(error: string): number {
+  if (error.startsWith(UNKNOWN_METHOD)) return KIND.method;
+  return error.startsWith(INVALID_CALL) ? KIND.arguments : KIND.service;
 }
 
 /** What has refused a call. "actor" means that the service runs, but lacks the method or refuses the arguments. */
@@ -110,7 +120,7 @@ export class RestingCalls {
     if (!causes.has(hash))
       for (const [each, { usedAt }] of causes)
         if (now - usedAt > CAUSE_KEPT_MS) causes.delete(each);
-    const name = causes.has(hash) || causes.size < MAX_CAUSES ? hash : OTHER_CAUSES;
+    const name = causes.has(hash) || causes.size < MAX_CAUSES ? hash : -(hash & KIND_BITS);
     const cause = causes.get(name) ?? {
       state: "untried",
       refusedBy: null,

@@ -3,7 +3,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { WAIT_MS } from "./call-rules.ts";
 import type { KeyRunner } from "./key-runner.ts";
-import type { KeyRequest, NamedKeys } from "./named-keys.ts";
+import { type KeyRequest, type NamedKeys, type PrefixDemand, SWEPT_KEYS } from "./named-keys.ts";
 
 interface KeyFeedOptions {
   readonly runtime: Pick<Runtime, "clock" | "random">;
@@ -43,7 +43,7 @@ export async function feedKeys(options: KeyFeedOptions): Promise<void> {
   let sent = "";
   while (!signal.aborted) {
     const pauseMs = Math.ceil(pausedUntil - runtime.clock.now());
-    const demands = JSON.stringify(runner.demands);
+    const demands = urgentPartOf(runner.demands);
     // A second request brings new demands, and ends the first. Canceling that one instead could lose its keys.
     if (pauseMs <= 0 && (open === 0 || (open === 1 && demands !== sent))) {
       sent = demands;
@@ -51,4 +51,11 @@ export async function feedKeys(options: KeyFeedOptions): Promise<void> {
     }
     await changed.wait(pauseMs > 0 ? pauseMs : Infinity, signal);
   }
+}
+
+/** What the drainer must learn at once. The exact `sweptKeys` changes with each key that starts, and waits for the next request. */
+function urgentPartOf(demands: readonly PrefixDemand[]): string {
+  return JSON.stringify(
+    demands.map((each) => ({ ...each, sweptKeys: each.sweptKeys < SWEPT_KEYS.low })),
+  );
 }

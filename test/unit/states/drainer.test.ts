@@ -94,6 +94,14 @@ test("of more keys than an owner remembers, each runs once, although another own
   expect(twin.counts.tries).toBe(1.5 * MAX_REMEMBERED_KEYS + 28);
 });
 
+test("a draining backlog costs few requests to the drainer, and keeps the handlers busy", async () => {
+  const rows = keysOf(6_000).map((key): [string, Row] => [key, rowOf()]);
+  const twin = new InboxTwin({ owners: 1, handlerMs: 50, responseMs: 50, pageMs: 200, rows });
+  // With 28 keys at once, the handlers alone need 10,750 ms.
+  expect(await twin.timeUntilDone(keyOf(5_999))).toBeLessThan(11_500);
+  expect(twin.keyRequests).toBeLessThan(20);
+});
+
 test("while busy keys take all slots, a new key runs after their time slice", async () => {
   const twin = new InboxTwin({ owners: 1, handlerMs: 2_000 });
   await twin.pass(100);

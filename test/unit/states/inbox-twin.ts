@@ -33,6 +33,10 @@ export interface TwinOptions {
   readonly older?: readonly number[];
   /** Default 100. */
   readonly handlerMs?: number;
+  /** Milliseconds that a response of the drainer travels. Default 0. */
+  readonly responseMs?: number;
+  /** Milliseconds that a sweep's read of a page takes. Default 0. */
+  readonly pageMs?: number;
   /** The table before the drainer starts. */
   readonly rows?: Iterable<[string, Row]>;
   readonly exists?: boolean;
@@ -54,6 +58,8 @@ export class InboxTwin {
   /** Owners whose handlers do not end. */
   readonly hung = new Set<number>();
   readonly counts = { checks: 0, polls: 0, pages: 0, tries: 0, requests: 0, errors: 0, running: 0 };
+  /** Number of the owners' requests to the drainer. */
+  keyRequests = 0;
   readonly runners: KeyRunner[] = [];
   readonly drainer: Drainer;
   exists: boolean;
@@ -153,8 +159,10 @@ export class InboxTwin {
 
   async #take(owner: number, request: KeyRequest) {
     using operation = new Operation(this.clock, "take", {}, SILENCE_MS, this.#stop.signal);
+    this.keyRequests++;
     const never = new Promise<never>(() => {});
     const keys = await operation.race(this.cut.has(owner) ? never : this.drainer.take(request));
+    if (this.options.responseMs) await this.#wait(this.options.responseMs);
     return this.cut.has(owner) ? await operation.race(never) : keys;
   }
 
@@ -170,11 +178,15 @@ export class InboxTwin {
     }
     const ms = this.hung.has(this.ownerOf(key)) ? Infinity : (this.options.handlerMs ?? 100);
     this.counts.running++;
-    if (ms > 0) await new ConditionVariable(this.clock).wait(ms, this.#stop.signal);
+    if (ms > 0) await this.#wait(ms);
     this.counts.running--;
     resting.onAccepted(PREFIX, causeOf({ key, ...row }));
     if (--row.calls === 0) this.rows.delete(key);
     return DONE;
+  }
+
+  #wait(ms: number): Promise<unknown> {
+    return new ConditionVariable(this.clock).wait(ms, this.#stop.signal);
   }
 
   #inbox(): Pick<InboxStore, "exists" | "poll" | "sweep" | "nextCalls" | "removeRejected"> {
@@ -194,8 +206,9 @@ export class InboxTwin {
           hasGap: cursor === null || keys.length + bulkKeys.length >= limit,
         };
       },
-      async sweep(_, start, limit) {
+      sweep: async (_, start, limit) => {
         counts.pages++;
+        if (this.options.pageMs) await this.#wait(this.options.pageMs);
         const keys = [...rows.keys()].filter((key) => key >= start).sort();
         const swept = (key: string) => ({
           key,

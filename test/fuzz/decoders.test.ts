@@ -82,6 +82,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "testing/find-command.ts": "reads package.json files of the user, and skips an invalid one",
   "tls/authority.ts": "rows-node.test.ts",
   "peers/older-releases/batch-wire.ts": "peer-wire.test.ts",
+  "portable/stack-tag.ts": "finds its own function names in the runtime's stack trace",
   "portable/message-data.ts":
     "decodes a program's own message, and turns each failure into one error",
   "rpc/body-reader.ts": "http1.test.ts",

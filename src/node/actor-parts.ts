@@ -75,7 +75,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
 }
 
 function createInboxParts(
-  { access, add, store, log, owners }: ActorPartsOptions,
+  { access, add, config, store, log, owners }: ActorPartsOptions,
   keySteps: KeySteps | null,
   releaseOf: (member: string) => string | undefined,
 ): Pick<ActorParts, "inbox" | "inboxAdmin"> & { readonly inboxMetrics: InboxMetrics } {
@@ -90,7 +90,8 @@ function createInboxParts(
   add({ routes: NodeInbox.routes(inbox) });
 
   const statePrefixes = () => log.statePrefixes;
-  const inboxAdmin = new InboxAdmin({ clock, store: store?.inboxAdmin, statePrefixes });
+  const flagItems = config.inbox ?? [];
+  const inboxAdmin = new InboxAdmin({ clock, store: store?.inboxAdmin, statePrefixes, flagItems });
   // One node counts the queued calls: the one that delivers them, since it already knows whether their table exists.
   // While the service is down no node delivers them, so the leader counts.
   const isReporter = () =>

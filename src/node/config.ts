@@ -69,6 +69,8 @@ export interface NodeConfig extends Handlers {
   readonly sharding?: Sharding | undefined;
   /** State prefixes that the node adds to the cluster's at its start. Needs `sharding`. */
   readonly statePrefixes?: readonly string[] | undefined;
+  /** The items of the flag `--inbox`. */
+  readonly inbox?: readonly string[] | undefined;
   readonly onKey?: KeyHandler | undefined;
   /** The handlers of states, of the library or behind `--on-key`. Attached processes replace them. */
   readonly stepRunner?: StepRunner | undefined;

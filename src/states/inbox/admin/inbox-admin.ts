@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { usageError } from "../../../errors.ts";
+import { errorFields, usageError } from "../../../errors.ts";
 import type {
   DiscardQueuedCallsRequest,
   ListQueuedCallsRequest,
@@ -9,6 +9,7 @@ import type {
 } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { StatePrefixes } from "../../../keys/state-prefixes/state-prefixes.ts";
 import { checkKey } from "../../../limits.ts";
+import type { Logger } from "../../../observe/logger.ts";
 import type { CallOptions, Clock } from "../../../runtime/runtime.ts";
 import { timeLeft } from "../../../store/calls.ts";
 import type {
@@ -16,12 +17,17 @@ import type {
   InboxCounts,
   InboxProblem,
 } from "../../../store/inbox-admin-ports.ts";
+import { rolesByPrefix } from "../../../store/queue-grants.ts";
 import { maybeChangedCallsError, mayHaveWritten } from "../../admin/unknown-outcomes.ts";
 import { callToWire, formatPosition, MAX_PAGE_CALLS, parsePosition } from "./listed-call.ts";
 
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+/** Maximum milliseconds by which the check of the flag's prefixes delays a node's start. */
+const FLAG_CHECK_MS = 5_000;
 
 interface InboxAdminOptions {
+  /** The items of the flag `--inbox`. */
+  readonly flagItems?: readonly string[];
   readonly clock: Clock;
   /** Undefined if this kind of database does not support queued calls. */
   readonly store: InboxAdminStore | undefined;
@@ -49,9 +55,38 @@ export class InboxAdmin {
     });
   }
 
-  /** How the SQL functions and their grants differ from this node's flag `--inbox`. */
+  /** How the SQL functions, their grants and the state prefixes differ from this node's flag `--inbox`. */
   async findProblems(call: CallOptions): Promise<InboxProblem[]> {
-    return (await this.options.store?.findProblems(call)) ?? [];
+    const rest = timeLeft(this.options.clock, call);
+    const problems = (await this.options.store?.findProblems(rest())) ?? [];
+    return [...problems, ...(await this.#findUnmatchedPrefixes(rest()))];
+  }
+
+  /** Logs each prefix of the flag `--inbox` that matches no state prefix. Never rejects. */
+  async warnOfUnmatchedPrefixes(logger: Logger): Promise<void> {
+    try {
+      const problems = await this.#findUnmatchedPrefixes({ timeoutMs: FLAG_CHECK_MS });
+      for (const { problem, fix } of problems) logger.warn(`${problem}: ${fix}`);
+    } catch (error) {
+      logger.warn("cannot compare --inbox with the state prefixes", errorFields(error));
+    }
+  }
+
+  /** These are only warnings, since a state prefix may be added later. Another cluster's prefix matches too. */
+  async #findUnmatchedPrefixes(call: CallOptions): Promise<InboxProblem[]> {
+    const { clock, flagItems = [], statePrefixes } = this.options;
+    if (flagItems.length === 0) return [];
+    const [prefixes, rest] = [statePrefixes(), timeLeft(clock, call)];
+    await prefixes.load(rest());
+    const foreign = (await prefixes.foreign.read(rest())).map(({ prefix }) => prefix);
+    const known = [...prefixes.all(), ...foreign];
+    return [...rolesByPrefix(flagItems).keys()]
+      .filter((prefix) => !known.some((each) => prefix.startsWith(each) || each.startsWith(prefix)))
+      .map((prefix) => ({
+        problem: `--inbox names ${prefix}, which matches no state prefix, so its calls would wait`,
+        fix: 'correct the flag, or add the prefix with "hedgerow states add"',
+        isWarning: true,
+      }));
   }
 
   /** Creates the SQL functions of these state prefixes, for a node in development. Never rejects. */

@@ -28,6 +28,8 @@ export interface QueueFunction {
   readonly mayReplace: boolean;
   /** The roles with a grant of their own, quoted for SQL where necessary, or `PUBLIC`. */
   readonly grantees: readonly string[];
+  /** The roles that were granted `USAGE` on the function's schema, and have no right on a table or view in it. */
+  readonly usersWithoutTables: readonly string[];
 }
 
 export interface CallerRole {
@@ -57,6 +59,11 @@ const FUNCTIONS = `SELECT format('%s.%I', pronamespace::regnamespace, proname) A
     pg_has_role(proowner, 'USAGE') AS "isOwner", has_schema_privilege(pronamespace, 'CREATE') AS "mayCreate",
     ARRAY(SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
       FROM aclexplode(coalesce(proacl, acldefault('f', proowner))) WHERE grantee <> proowner) AS grantees,
+    ARRAY(SELECT grantee::regrole::text FROM pg_namespace AS n, aclexplode(nspacl)
+      WHERE n.oid = pronamespace AND privilege_type = 'USAGE' AND grantee NOT IN (0, nspowner)
+        AND NOT EXISTS (SELECT FROM pg_class AS c WHERE relnamespace = n.oid AND relkind IN ('r', 'p', 'v', 'm', 'f')
+          AND (has_any_column_privilege(grantee, c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
+            OR has_table_privilege(grantee, c.oid, 'DELETE, TRUNCATE, TRIGGER')))) AS "usersWithoutTables",
     ARRAY(SELECT format('%s."%s"', relnamespace::regnamespace, relname) FROM pg_class WHERE relname = $1::text::name) AS inboxes
   FROM pg_proc WHERE prosecdef AND strpos(prosrc, format('."%s" (id, key, message)', $1::text)) > 0
     AND has_table_privilege(proowner, to_regclass($2::text), 'INSERT') ORDER BY 1`;
@@ -69,6 +76,7 @@ const ROLES = `SELECT name, quote_ident(name) AS "sqlName", r.oid IS NOT NULL AS
   FROM unnest($1::text[]) AS name LEFT JOIN pg_roles AS r ON r.rolname = name, pg_class AS log WHERE log.oid = to_regclass($2::text)`;
 
 interface FunctionRow extends Pick<QueueFunction, "sqlName" | "comment" | "isOwner" | "grantees"> {
+  readonly usersWithoutTables: readonly string[];
   readonly body: string;
   readonly schema: string;
   readonly mayCreate: boolean;

@@ -66,7 +66,7 @@ export async function findInboxGaps(
     if (found === undefined || allowed === undefined) continue;
     const callers = roles.filter(({ name }) => allowed.includes(name));
     gaps.push(...callers.flatMap((role) => grantGaps(table, found, role)));
-    gaps.push(...formerCallerGaps(found, callers));
+    gaps.push(...formerCallerGaps(catalog, found, callers));
     if (found.isOwner && found.comment !== comment) {
       const statement = `COMMENT ON FUNCTION ${signatureOf(found)} IS ${asciiLiteral(comment)}`;
       gaps.push({ report: null, statement });
@@ -74,7 +74,7 @@ export async function findInboxGaps(
   }
   // The comment tells these functions from those of `schema inbox`, whose grants are the administrator's.
   const left = functions.filter((each) => each.comment === comment && !flagged.has(each.prefix));
-  gaps.push(...left.flatMap((each) => formerCallerGaps(each, [])));
+  gaps.push(...left.flatMap((each) => formerCallerGaps(catalog, each, [])));
   if (table.hasNewSequence)
     gaps.push({ report: null, statement: advanceSequenceStatement(tables) });
   return gaps;
@@ -138,11 +138,23 @@ function grantGaps({ schema }: InboxTable, found: QueueFunction, role: CallerRol
 }
 
 /** A node revokes nothing, since pods of the previous rollout may still call as such a role. */
-function formerCallerGaps(found: QueueFunction, callers: readonly CallerRole[]): InboxGap[] {
+function formerCallerGaps(
+  { table, functions }: Catalog,
+  found: QueueFunction,
+  callers: readonly CallerRole[],
+): InboxGap[] {
   const former = found.grantees.filter((name) => !callers.some(({ sqlName }) => sqlName === name));
   if (former.length === 0) return [];
   const problem = `${former.join(", ")} may queue calls for ${found.prefix}, although --inbox does not say so`;
-  const fix = `unless that is needed, run REVOKE EXECUTE ON FUNCTION ${signatureOf(found)} FROM ${former.join(", ")}`;
+  const revokes = [`REVOKE EXECUTE ON FUNCTION ${signatureOf(found)} FROM ${former.join(", ")}`];
+  // DROP ROLE fails while a role has its right on the schema.
+  const otherCallers = functions.flatMap((each) => (each === found ? [] : each.grantees));
+  const idle = former.filter(
+    (name) => found.usersWithoutTables.includes(name) && !otherCallers.includes(name),
+  );
+  if (found.isInSchema && idle.length > 0)
+    revokes.push(`REVOKE USAGE ON SCHEMA ${table.schema} FROM ${idle.join(", ")}`);
+  const fix = `unless that is needed, run ${revokes.join("; ")}`;
   return [{ report: { problem, fix, isWarning: true }, statement: null }];
 }
 

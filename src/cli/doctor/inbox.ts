@@ -76,5 +76,5 @@ function fixOfLateCall(call: QueuedCallStatus | undefined): string {
     return 'see "hedgerow inbox --waiting", and check that the service runs, and that no node is older than 0.10.0';
   if (call.phase === "stopped")
     return 'repair the handler, and then run "hedgerow inbox retry KEY" with that key, since this call has stopped';
-  return 'finish the rollout or repair the handler, and the call runs by itself; "hedgerow inbox" shows the errors of all calls';
+  return 'finish the rollout or repair the handler, and the call runs by itself; "hedgerow inbox" shows the errors of all calls; if the method or its arguments are wrong, "hedgerow inbox discard --prefix PREFIX --method METHOD" deletes all queued calls of that method';
 }

@@ -366,7 +366,9 @@ export class QueuedAttempts {
   }
 
   #warnOfWait(key: string, cause: HedgerowError): void {
-    this.#warner.warn("postponed", "a queued call waits", { key, ...errorFields(cause) });
+    const problem =
+      "a queued call waits: it stays queued, and holds up its actor's later queued calls";
+    this.#warner.warn("postponed", problem, { key, ...errorFields(cause) });
   }
 
   /**

@@ -15,6 +15,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { findPostgres, PostgresServer } from "../../../kit/postgres/server.ts";
 import { sessionAt } from "../../../kit/postgres/view-database.ts";
 import { until } from "../../../kit/wait.ts";
+import { Subscription } from "../../../process/subscriptions.ts";
 import { managedPostgres } from "../../../repo/docs/managed-postgres.ts";
 import { blockWith } from "../../../repo/docs/shell.ts";
 import { startNode } from "../../node/postgres/kit.ts";
@@ -91,7 +92,7 @@ describeWithPostgres("nodes with --inbox", () => {
     await billing(QUEUE, ["lists/a", "1"]);
     expect(await pods[0].untilItems(1)).toEqual([1]);
     expect(await pods[0].findings()).toEqual([HEALTHY]);
-    for (const { log } of pods) expect(log()).not.toMatch(/function|inbox is/);
+    for (const { log } of pods) expect(log()).not.toMatch(/function|inbox is|--inbox/);
     await expect(billing(`SELECT FROM ${INBOX}`)).rejects.toThrow("permission denied");
     await expect(sessionAt(urlOf("reports"))(QUEUE, ["lists/a", "2"])).rejects.toThrow("denied");
   });
@@ -113,7 +114,13 @@ describeWithPostgres("nodes with --inbox", () => {
     const { log, findings } = await startPod(url, { inbox });
     const problem = `the role "${late}", which --inbox names for lists/, does not exist`;
     expect(log()).toContain(problem);
-    expect(await findings()).toEqual([expect.stringContaining(`FAIL ${problem}`), HEALTHY]);
+    const unmatched = `--inbox names ${odd}, which matches no state prefix`;
+    expect(log()).toContain("which matches no state prefix");
+    expect(await findings()).toEqual([
+      expect.stringContaining(`FAIL ${problem}`),
+      expect.stringContaining(`warning: ${unmatched}`),
+      HEALTHY,
+    ]);
     await service(QUEUE, ["lists/a", "1"]);
     await service(`SELECT hedgerow.${queueFunctionName(odd)}($1, '1')`, [`${odd}1`]);
     await server.sql(`CREATE ROLE "${late}" LOGIN`);
@@ -136,14 +143,40 @@ describeWithPostgres("nodes with --inbox", () => {
     await service(QUEUE, ["lists/a", "3"]);
     await untilItems(3);
     const [ofRole, ofPrefix, ...others] = await findings();
+    const rest = [expect.stringContaining("warning: --inbox names new/"), HEALTHY];
     expect([ofRole, ofPrefix, others]).toEqual([
       expect.stringContaining(`warning: ${serviceRole} may queue calls for lists/`),
       expect.stringContaining(`warning: ${serviceRole} may queue calls for gone/`),
-      [HEALTHY],
+      rest,
     ]);
+    expect(`${ofRole} ${ofPrefix}`).not.toContain("USAGE"); // the role has further functions
     await owner(`${sqlOf(ofRole)}; ${sqlOf(ofPrefix)}`);
     await expect(service(QUEUE, ["lists/a", "4"])).rejects.toThrow("permission denied");
-    expect(await findings()).toEqual([HEALTHY]);
+    expect(await findings()).toEqual(rest);
+  });
+
+  test("after doctor's REVOKE a role can be dropped, and one that reads a table keeps the schema", async () => {
+    const { server, name, url, owner, connect } = await inboxDatabase();
+    const [former, reader] = [`${name}_former`, `${name}_reader`];
+    await server.sql(`CREATE ROLE ${former}; CREATE ROLE ${reader} LOGIN`);
+    await (await startPod(url, { inbox: [`lists/=${former}`, `lists/=${reader}`] })).node.stop();
+    await owner(`GRANT SELECT ON ${INBOX} TO ${reader}`);
+    const { findings } = await startPod(url, { inbox: ["lists/"] });
+    await owner(sqlOf((await findings())[0]));
+    await server.sql(`DROP ROLE ${former}`);
+    await connect(reader)(`SELECT FROM ${INBOX}`);
+  });
+
+  test("the log says that a call with an unknown method stays queued, and doctor how to discard it", async () => {
+    const { url, createInbox, queue, owner } = await inboxDatabase();
+    await createInbox("subs/");
+    await queue("subs/a", '{"method":"strat","args":[]}');
+    await owner(`UPDATE ${INBOX} SET queued_at = now() - interval '1 hour'`);
+    const { log, findings } = await startPod(url, { actors: [Subscription] });
+    await until("the call waits", () => log().includes("it stays queued, and holds up its actor"));
+    await until("doctor names the discard", async () =>
+      (await findings()).some((line) => line.includes("discard --prefix PREFIX --method METHOD")),
+    );
   });
 
   test("a node that may not change tables starts, and its advice gives the service its function", async () => {

@@ -9180,12 +9180,12 @@ class ScheduleLoop {
       this.#state = "undeclared";
     return started;
   }
-  async #attempt({ run, token, held, lossCause }) {
+  async #attempt({ run, token, held }) {
     const { random, rules, signal, runJob, onProblem } = this.options;
     this.#acquisitionId = random.id();
     const end = signal.aborted ? NOT_CALLED : await runJob({ run, held });
     if (end === null)
-      return onProblem(run, `lost: ${lossCause()}`);
+      return onProblem(run, lossText(held.signal.reason));
     if (end.isJobRunning) {
       held.leaveToExpire("its job has not ended");
       return onProblem(run, "left to expire: end the job when its signal aborts");
@@ -9223,8 +9223,6 @@ class ScheduleLoop {
     const { renewer, holding, shared, rules, onProblem } = this.options;
     const { name } = rules;
     const what = `the attempt of schedule ${JSON.stringify(name)}`;
-    let lossCause = "no node has confirmed it in time";
-    const onBlocked = (blockedMs) => lossCause = blockedText(blockedMs);
     const renewal = { name, token, ownTimer: true };
     const grant = {
       id: token,
@@ -9235,14 +9233,17 @@ class ScheduleLoop {
       release: async () => {}
     };
     try {
-      const claim = await ClientClaim.confirm(renewer, { what, onBlocked }, grant);
-      const held = Object.assign(claim, { name: lock, token });
-      return { run, token, held, lossCause: () => lossCause };
-    } catch {
-      onProblem(run, `lost: ${lossCause}`);
+      const claim = await ClientClaim.confirm(renewer, { what }, grant);
+      return { run, token, held: Object.assign(claim, { name: lock, token }) };
+    } catch (error) {
+      onProblem(run, lossText(error));
       return null;
     }
   }
+}
+function lossText(reason) {
+  const { facts, message } = HedgerowError.from(reason);
+  return `lost: ${facts?.why ?? message}`;
 }
 
 // src/portable/renewal-meter.ts

@@ -49,8 +49,8 @@ export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
 
 /** Changes of the client's code after which it counts from the reply: for renewals, and for grants. */
 const FROM_REPLY = [
-  [/deadline: sentAt \+ this\.#forMs/, "deadline: this.options.clock.now() + this.#forMs"],
-  [/sentAt,(\s+joinGroup: joinGroup &&)/, "sentAt: runtime.clock.now(),$1"],
+  [/(\?\? "alone"), request\d*\.sentAt, now\)/, "$1, now, now)"],
+  [/sentAt,(\s+wantedMs: calls\d*\.wantedMs)/, "sentAt: runtime.clock.now(),$1"],
 ] as const;
 
 /** Changes after which a resumed stream starts at the newest state, of a key and of a prefix, and has no gap. */

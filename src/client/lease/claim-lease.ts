@@ -1,5 +1,5 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
-import { HedgerowError } from "../../errors.ts";
+import type { HedgerowError } from "../../errors.ts";
 import type { BlockMeter } from "../../portable/block-meter.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
@@ -94,15 +94,15 @@ export class ClaimLease {
   /** Applies the outcome of a request whose response has arrived at `now`. An expired lease stays expired. */
   apply(outcome: LeaseOutcome, sentAt: number, now: number): void {
     if (this.hasEnded) return;
-    this.failure = outcome instanceof HedgerowError ? outcome : null;
-    if (HedgerowError.is(outcome, "claim_lost")) this.onLost(outcome);
+    this.failure = typeof outcome === "object" ? outcome : null;
+    if (this.failure?.code === "claim_lost") this.onLost(this.failure);
     else if (outcome === "alone") this.needsOwnCall = true;
     else if (typeof outcome === "number" && now < this.deadline && now < sentAt + outcome) {
+      if (!this.isConfirmed) this.confirmation.resolve(true); // Node is slow to resolve a promise again
       this.deadline = Math.max(sentAt + outcome, this.isConfirmed ? this.deadline : now);
       this.renewedAt = Math.max(sentAt, this.renewedAt);
       this.leaseMs = outcome;
       this.needsOwnCall = outcome < (this.grant.wantedMs ?? 0) / 2;
-      this.confirmation.resolve(true);
     }
   }
 
@@ -118,7 +118,7 @@ export class ClaimLease {
   /** Ends the renewals. */
   end(): void {
     this.hasEnded = true;
-    this.confirmation.resolve(false);
+    if (!this.isConfirmed) this.confirmation.resolve(false);
     this.group?.remove(this);
   }
 

@@ -5614,17 +5614,18 @@ class ClaimLease {
   apply(outcome, sentAt, now) {
     if (this.hasEnded)
       return;
-    this.failure = outcome instanceof HedgerowError ? outcome : null;
-    if (HedgerowError.is(outcome, "claim_lost"))
-      this.onLost(outcome);
+    this.failure = typeof outcome === "object" ? outcome : null;
+    if (this.failure?.code === "claim_lost")
+      this.onLost(this.failure);
     else if (outcome === "alone")
       this.needsOwnCall = true;
     else if (typeof outcome === "number" && now < this.deadline && now < sentAt + outcome) {
+      if (!this.isConfirmed)
+        this.confirmation.resolve(true);
       this.deadline = Math.max(sentAt + outcome, this.isConfirmed ? this.deadline : now);
       this.renewedAt = Math.max(sentAt, this.renewedAt);
       this.leaseMs = outcome;
       this.needsOwnCall = outcome < (this.grant.wantedMs ?? 0) / 2;
-      this.confirmation.resolve(true);
     }
   }
   async renewAlone(call) {
@@ -5637,7 +5638,8 @@ class ClaimLease {
   }
   end() {
     this.hasEnded = true;
-    this.confirmation.resolve(false);
+    if (!this.isConfirmed)
+      this.confirmation.resolve(false);
     this.group?.remove(this);
   }
   async drainOwnCalls() {

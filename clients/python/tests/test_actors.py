@@ -46,6 +46,20 @@ class OtherShow:
         pass
 
 
+@hedgerow.actor("shows/")
+@dataclass
+class FailingShow:
+    @hedgerow.method(name="Cancel")
+    def cancel(self, step: hedgerow.Step) -> None:
+        raise ZeroDivisionError
+
+
+def test_the_log_names_the_method_that_has_failed(server: Node, caplog: pytest.LogCaptureFixture) -> None:
+    with attach(server.address, actors=[FailingShow]) as node, raises("handler_failed"):
+        node.actor(FailingShow, "1").call(FailingShow.cancel)
+    assert "FailingShow.cancel of 'shows/1' failed" in caplog.messages
+
+
 def test_a_sender_gets_results_refusals_and_the_errors_of_another_declaration(server: Node) -> None:
     with attach(server.address, actors=[Show]), connect(server.address) as cluster:
         show, other = cluster.actor(Show, "7"), cluster.actor(OtherShow, "7")

@@ -48,7 +48,7 @@ class ActorDeclaration:
         self._reader_warnings = FieldWarnings()
         functions, alarms = _declared_methods(kind), _declared_functions(kind, is_alarm, "@hedgerow.alarm")
         on_alarm = getattr(kind, "on_alarm", None)
-        dispatcher = MethodDispatcher()
+        self.dispatcher = dispatcher = MethodDispatcher()
         are_async = _are_async(kind, functions | alarms, on_alarm)
         on_message: Any = dispatcher.dispatch_async if are_async else dispatcher.dispatch
         self.key_state: KeyState[Any, Any] = KeyState(

@@ -37,6 +37,13 @@ class MethodDispatcher:
         method, args, unset = self._parse(data)
         return method.encode_result(await method.invoke(actor, step, args, unset), unset is not None)
 
+    def title_of(self, data: bytes) -> str | None:
+        """Returns the name of the message's method, such as "Auction.bid". None if the message calls no method."""
+        try:
+            return self._parse(data)[0].title
+        except Rejected:
+            return None
+
     def _parse(self, data: bytes) -> tuple[MethodJson, list[Any], UnsetFields | None]:
         try:
             call = parse_tree(data.decode())

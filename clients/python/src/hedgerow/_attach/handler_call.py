@@ -41,6 +41,10 @@ class Handler:
     name: str
     function: Callable[[Any, Any], object]
 
+    def message_handler_name(self, data: bytes) -> str:
+        """How errors name the function that gets this message of a state."""
+        return "on_message"
+
 
 def current_callers(node: object) -> str | None:
     """Returns the callers of the message that the current thread or task handles for this client."""
@@ -182,7 +186,8 @@ class HandlerCall:
             return self._handler.name
         if name := self.delivery.step.alarm_name:
             return f"the alarm {name} of {self.delivery.key!r}"
-        return f"{'on_alarm' if self._is_alarm else 'on_message'} of {self.delivery.key!r}"
+        name = "on_alarm" if self._is_alarm else self._handler.message_handler_name(self.delivery.data)
+        return f"{name} of {self.delivery.key!r}"
 
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:

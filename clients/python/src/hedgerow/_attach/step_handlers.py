@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from .._actors.declaration import declaration_of
+from .._actors.dispatch import MethodDispatcher
 from .._arguments import check_text
 from .._from_wire import time_of, time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -26,6 +27,11 @@ class StepHandler(Handler):
     """The handler of one state prefix. Its function gets the whole delivery, and returns a `StepResult`."""
 
     declaration: pb.StateHandler
+    dispatcher: MethodDispatcher | None = None
+    """Set for a typed actor."""
+
+    def message_handler_name(self, data: bytes) -> str:
+        return (self.dispatcher and self.dispatcher.title_of(data)) or super().message_handler_name(data)
 
 
 class _Declared(NamedTuple):
@@ -34,6 +40,7 @@ class _Declared(NamedTuple):
     """How errors name this declaration, such as "the actor Auction"."""
     prefix: str
     key_state: KeyState[Any, Any]
+    dispatcher: MethodDispatcher | None = None
 
 
 def step_handlers_of(
@@ -65,7 +72,7 @@ def _declared_actors(actors: Iterable[type] | None) -> Iterator[_Declared]:
         raise TypeError(f"actors is {type(actors).__name__}: pass a list of classes, such as [Auction]")
     for kind in actors or ():
         actor = declaration_of(kind)
-        yield _Declared("actors", f"the actor {kind.__name__}", actor.prefix, actor.key_state)
+        yield _Declared("actors", f"the actor {kind.__name__}", actor.prefix, actor.key_state, actor.dispatcher)
 
 
 def with_thread_limit(handler: StepHandler, threads: int) -> StepHandler:
@@ -100,7 +107,7 @@ def _check_key_state(what: str, key_state: object, is_async: bool) -> None:
 
 
 def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
-    option, _, prefix, key_state = declared
+    option, _, prefix, key_state, dispatcher = declared
     runner = StepRunner(key_state)
     run: Callable[[StepRequest], object] = runner.run_async if is_async else runner.run
     named = [pb.NamedAlarmHandler(**each._alarm_policy._asdict()) for each in key_state._alarms.values()]
@@ -112,7 +119,7 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
         version=key_state._json.versions.version,
         named_alarms=pb.NamedAlarmHandlers(handlers=named) if named else None,
     )
-    return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration)
+    return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration, dispatcher)
 
 
 def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:

@@ -23,10 +23,41 @@ test("a difference has all lines of both values, in order", () => {
   fc.assert(
     fc.property(lines, lines, (before, after) => {
       const without = (left: string) =>
-        diffLines(before, after).flatMap(({ sign, text }) => (sign === left ? [] : [text]));
+        diffLines(before, after)?.flatMap(({ sign, text }) => (sign === left ? [] : [text]));
       expect([without("+"), without("-")]).toEqual([before, after]);
     }),
   );
+});
+
+test("a difference keeps as many lines as possible", () => {
+  const lines = fc.array(fc.constantFrom("a", "b", "c", "d"), { maxLength: 8 });
+  const longest = ([x, ...a]: string[], [y, ...b]: string[]): number => {
+    if (x === undefined || y === undefined) return 0;
+    return x === y ? 1 + longest(a, b) : Math.max(longest(a, [y, ...b]), longest([x, ...a], b));
+  };
+  fc.assert(
+    fc.property(lines, lines, (before, after) => {
+      const kept = diffLines(before, after)?.filter(({ sign }) => sign === " ");
+      expect(kept).toHaveLength(longest(before, after));
+    }),
+  );
+});
+
+test.each([1, 900])("%d new holds in a state of 60 kB remove none of the old ones", (added) => {
+  const linesOf = (count: number) => {
+    const holds = Array.from({ length: count }, (_, seat) => ({ seat, guest: "ann", paid: false }));
+    return formatValue(JSON.stringify({ count, holds, free: 5_000 - count })).split("\n");
+  };
+  const lines = diffLines(linesOf(1_500), linesOf(1_500 + added)) ?? [];
+  const textsOf = (wanted: string) =>
+    lines.flatMap(({ sign, text }) => (sign === wanted ? [text.trim()] : []));
+  expect(textsOf("-")).toEqual(['"count": 1500,', '"free": 3500']);
+  expect(textsOf("+")).toHaveLength(2 + 5 * added);
+});
+
+test("the search gives up on a long list in the opposite order", () => {
+  const lines = Array.from({ length: 10_000 }, (_, i) => `${i}`);
+  expect(diffLines(lines, lines.toReversed())).toBeNull();
 });
 
 test("a level has each key and folder once, and reads few keys of large folders", async () => {

@@ -6,8 +6,8 @@ const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\]
 /** Longer values are shown as they are, and longer lines of a difference are cut. */
 const MAX_FORMATTED_CHARACTERS = 100_000;
 const MAX_INDENT = 40;
-/** Maximum pairs of lines that are compared. Beyond that, the changed part counts as replaced. */
-const MAX_PAIRS = 1_000_000;
+/** Maximum removed and added lines for which a search looks. Its time and memory grow with the square of this number. */
+const MAX_EDITS = 4_000;
 const CONTEXT_LINES = 2;
 const MAX_DIFFERENCE_LINES = 400;
 
@@ -15,6 +15,9 @@ export interface DiffLine {
   readonly sign: " " | "-" | "+";
   readonly text: string;
 }
+
+/** The positions of one line in two lists. */
+type Match = readonly [number, number];
 
 /** Whether the text is a JSON object or array. */
 export function isJson(text: string): boolean {
@@ -63,6 +66,10 @@ export function differenceBlock(before: string | null, after: string): HTMLEleme
   if (isSpacing) return element("p", { class: "note" }, "Only the spacing of the JSON differs.");
   const linesOf = (value: string | null) => (value === null ? [] : formatValue(value).split("\n"));
   const lines = diffLines(linesOf(before), linesOf(after));
+  if (lines === null) {
+    const note = "Too many lines have changed for a comparison. This is the whole new value:";
+    return element("div", {}, element("p", { class: "note" }, note), valueBlock(after));
+  }
   const isNearChange = (i: number) =>
     lines
       .slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1)
@@ -86,42 +93,82 @@ export function differenceBlock(before: string | null, after: string): HTMLEleme
   return shown;
 }
 
-/** Turns `before` into `after` with the fewest removed and added lines. */
-export function diffLines(before: readonly string[], after: readonly string[]): DiffLine[] {
-  const shorter = Math.min(before.length, after.length);
+/** Turns `before` into `after` with the fewest removed and added lines. Returns null if the search gives up. */
+export function diffLines(before: readonly string[], after: readonly string[]): DiffLine[] | null {
+  const common = commonLines(before, after);
+  if (common === null) return null;
+  const parts: DiffLine[][] = [];
+  let [i, j] = [0, 0];
+  for (const [x, y] of [...common, [before.length, after.length] as const]) {
+    parts.push(marked("-", before.slice(i, x)), marked("+", after.slice(j, y)));
+    parts.push(marked(" ", before.slice(x, x + 1)));
+    [i, j] = [x + 1, y + 1];
+  }
+  return parts.flat();
+}
+
+/** The positions of a longest common subsequence, in both lists. */
+function commonLines(before: readonly string[], after: readonly string[]): Match[] | null {
   let head = 0;
-  while (head < shorter && before[head] === after[head]) head++;
+  while (head < before.length && before[head] === after[head]) head++;
+  const shorter = Math.min(before.length, after.length);
   let tail = 0;
   while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  const middle = (lines: readonly string[]) => lines.slice(head, lines.length - tail);
+  // A line that only one side has is changed in any case, and must not use up the search's edits.
+  const candidates = (lines: readonly string[], others: readonly string[]) => {
+    const known = new Set(others.slice(head, others.length - tail));
+    return [...lines.entries()]
+      .slice(head, lines.length - tail)
+      .filter(([, text]) => known.has(text));
+  };
+  const [a, b] = [candidates(before, after), candidates(after, before)];
+  const matches = searchMatches(
+    a.map(([, text]) => text),
+    b.map(([, text]) => text),
+  );
+  if (matches === null) return null;
+  const run = (x: number, y: number, length: number) =>
+    Array.from({ length }, (_, i): Match => [x + i, y + i]);
   return [
-    ...marked(" ", before.slice(0, head)),
-    ...alignLines(middle(before), middle(after)),
-    ...marked(" ", before.slice(before.length - tail)),
+    ...run(0, 0, head),
+    ...matches.map(([x, y]): Match => [a[x]?.[0] ?? 0, b[y]?.[0] ?? 0]),
+    ...run(before.length - tail, after.length - tail, tail),
   ];
 }
 
-/** Keeps the longest common subsequence. */
-function alignLines(a: readonly string[], b: readonly string[]): DiffLine[] {
-  if (a.length * b.length > MAX_PAIRS) return [...marked("-", a), ...marked("+", b)];
-  const width = b.length + 1;
-  const lengths = new Uint16Array((a.length + 1) * width);
-  const common = (i: number, j: number) => lengths[i * width + j] ?? 0;
-  for (let i = a.length - 1; i >= 0; i--) {
-    for (let j = b.length - 1; j >= 0; j--) {
-      lengths[i * width + j] =
-        a[i] === b[j] ? common(i + 1, j + 1) + 1 : Math.max(common(i + 1, j), common(i, j + 1));
+/**
+ * Myers' algorithm, whose cost depends on the size of the change. `rounds[edits][removed]` is the furthest position in `a`
+ * after that many edits, of which that many remove a line.
+ */
+function searchMatches(a: readonly string[], b: readonly string[]): Match[] | null {
+  const rounds: Int32Array[] = [];
+  const afterAdding = (edits: number, removed: number) => rounds[edits - 1]?.[removed] ?? -1;
+  const afterRemoving = (edits: number, removed: number) =>
+    (rounds[edits - 1]?.[removed - 1] ?? -1) + 1;
+  const startOf = (edits: number, removed: number) =>
+    Math.max(afterAdding(edits, removed), afterRemoving(edits, removed));
+  const traceBack = (lastRemoved: number): Match[] => {
+    const matches: Match[] = [];
+    for (let [edits, removed] = [rounds.length - 1, lastRemoved]; edits >= 0; edits--) {
+      const start = startOf(edits, removed);
+      for (let x = (rounds[edits]?.[removed] ?? 0) - 1; x >= start; x--)
+        matches.push([x, x + edits - 2 * removed]);
+      if (start !== afterAdding(edits, removed)) removed--;
+    }
+    return matches.reverse();
+  };
+  for (let edits = 0; edits <= MAX_EDITS; edits++) {
+    const round = new Int32Array(edits + 1);
+    rounds.push(round);
+    for (let removed = 0; removed <= edits; removed++) {
+      const shift = edits - 2 * removed;
+      let x = startOf(edits, removed);
+      while (x < a.length && a[x] === b[x + shift]) x++;
+      round[removed] = x;
+      if (x >= a.length && x + shift >= b.length) return traceBack(removed);
     }
   }
-  const lines: DiffLine[] = [];
-  let [i, j] = [0, 0];
-  while (i < a.length && j < b.length) {
-    const sign = a[i] === b[j] ? " " : common(i + 1, j) >= common(i, j + 1) ? "-" : "+";
-    lines.push({ sign, text: (sign === "+" ? b[j] : a[i]) ?? "" });
-    if (sign !== "+") i++;
-    if (sign !== "-") j++;
-  }
-  return [...lines, ...marked("-", a.slice(i)), ...marked("+", b.slice(j))];
+  return null;
 }
 
 function marked(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] {

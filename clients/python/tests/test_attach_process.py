@@ -65,7 +65,7 @@ with hedgerow.attach(sys.argv[1], on_key=lambda *_: "parent", on_send=print, tim
         warnings.simplefilter("ignore", ResourceWarning)  # for the parent's loop
         print(node.is_leader, node.owned("k"), owned.lost.is_set())
         try:
-            hedgerow.attach(sys.argv[1])
+            node.get("k")
         except RuntimeError as error:
             print("after the fork" in str(error))
         sys.exit()

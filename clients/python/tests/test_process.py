@@ -106,30 +106,3 @@ assert len(cluster.keys("early-fork/")) == 2
 """
     with program(sys.executable, source, node.url) as child:
         assert child.end() == (0, "")
-
-
-def test_after_a_call_a_forked_child_is_refused_and_releases_nothing(node: Node) -> None:
-    source = """
-import asyncio, os, sys, warnings, hedgerow
-warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
-cluster = hedgerow.connect(sys.argv[1], timeout=600)
-mirror = cluster.mirror("late-fork")
-with cluster.lock("late-fork", lease=600) as held:
-    if os.fork() == 0:
-        warnings.simplefilter("ignore", ResourceWarning)  # for the parent's loop
-        for call in (
-            lambda: cluster.get("k"),
-            lambda: mirror.get("k"),
-            lambda: hedgerow.connect(sys.argv[1]).get("k"),
-            lambda: asyncio.run(hedgerow.connect_async(sys.argv[1]).get("k")),
-        ):
-            try:
-                call()
-            except RuntimeError as error:
-                print("first call after the fork" in str(error))
-        sys.exit()
-    assert os.wait()[1] == 0
-    cluster.put("late-fork", "x", fence=held)
-"""
-    with program(sys.executable, source, node.url) as child:
-        assert child.end() == (0, "True\n" * 4)

@@ -8,9 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from asgiref.sync import async_to_sync
 from attached import attach, attach_node, eventually
-from nodes import LONG, Node, connect_async, program, raises
-from streaming_proxy import streaming_proxy
+from nodes import LONG, Node, connect_async, program, raises, until
+from streaming_proxy import StreamingProxy, streaming_proxy
 
 import hedgerow
 from hedgerow import Cluster, TopicMessage
@@ -118,7 +119,42 @@ def test_each_message_travels_with_the_token_of_its_callers_context(node: Node) 
     ] == [("Bearer a", [b"a", b"a"]), ("Bearer b", [b"b"])]
 
 
-def test_each_forked_child_is_a_publisher_of_its_own_unless_its_parent_has_called(node: Node) -> None:
+def published(proxy: StreamingProxy) -> list[tuple[int, bytes]]:
+    """The number and the messages of each request. All must be of one publisher."""
+    requests = [pb.PublishRequest.from_binary(body) for body in proxy.bodies_of("Publish")]
+    assert len({each.publisher for each in requests}) == 1
+    return [(each.sequence, b"".join(message.data for message in each.messages)) for each in requests]
+
+
+def test_calls_on_many_event_loops_and_threads_are_one_publisher(node: Node) -> None:
+    def view(thread: int) -> None:
+        for number in range(6):
+            async_to_sync(cluster.publish)("loops", bytes([thread, number]))
+
+    with streaming_proxy(node) as proxy, ThreadPoolExecutor(4) as pool:
+        cluster = connect_async(proxy.url)
+        list(pool.map(view, range(4)))
+        asyncio.run(cluster.close())
+    numbers, messages = zip(*published(proxy), strict=True)
+    assert numbers == tuple(range(1, 25))
+    assert sorted(messages, key=lambda data: data[0]) == [bytes([t, n]) for t in range(4) for n in range(6)]
+
+
+def test_a_loop_that_stops_during_its_request_holds_up_no_other_loop(node: Node) -> None:
+    with streaming_proxy(node) as proxy, asyncio.Runner() as stopped:
+        cluster = connect_async(proxy.url)
+        proxy.held.add("Publish")
+        first = stopped.get_loop().create_task(cluster.publish("stopped-loop", "a"))
+        stopped.run(asyncio.to_thread(until, lambda: proxy.bodies_of("Publish")))
+        proxy.held.clear()
+        asyncio.run(cluster.publish("stopped-loop", "b", timeout=LONG / 4))
+        stopped.get_loop().run_until_complete(first)
+        stopped.run(cluster.publish("stopped-loop", "c"))
+        stopped.run(cluster.close())
+    assert published(proxy) == [(1, b"a"), (2, b"b"), (3, b"c")]
+
+
+def test_each_forked_child_is_a_publisher_of_its_own(node: Node) -> None:
     source = """
 import os, sys, warnings, hedgerow
 warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
@@ -129,13 +165,14 @@ for _ in range(2):
         sys.exit()
     assert os.wait()[1] == 0
 messages = cluster.subscribe("late-fork")
+cluster.publish("fork", "parent")
 if os.fork() == 0:
     warnings.simplefilter("ignore", ResourceWarning)  # for the parent's loop
-    for call in (lambda: cluster.publish("fork", "late"), lambda: next(messages)):
-        try:
-            call()
-        except RuntimeError as error:
-            print("first call after the fork" in str(error))
+    cluster.publish("fork", "late")
+    try:
+        next(messages)
+    except RuntimeError as error:
+        print("after the fork" in str(error))
     del messages
     sys.exit()
 assert os.wait()[1] == 0
@@ -143,6 +180,6 @@ cluster.publish("late-fork", "parent")
 print(next(messages).data)
 """
     with streaming_proxy(node) as proxy, program(sys.executable, source, proxy.url) as child:
-        assert child.end() == (0, "True\nTrue\nb'parent'\n")
+        assert child.end() == (0, "True\nb'parent'\n")
     requests = [pb.PublishRequest.from_binary(body) for body in proxy.bodies_of("Publish")]
-    assert len({each.publisher for each in requests}) == len(requests) == 3
+    assert (len({each.publisher for each in requests}), len(requests)) == (4, 5)

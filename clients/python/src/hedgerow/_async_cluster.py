@@ -36,6 +36,7 @@ from ._messages.sender import start_leader_stream, start_member_stream, task_fee
 from ._older import missing_erasure_error
 from ._retried_task import FailureCounts
 from ._runtime.callbacks import with_blocking_warning
+from ._runtime.fork import restart_after_fork
 from ._runtime.per_loop import PerLoop
 from ._runtime.program_waits import until_of
 from ._runtime.program_work import ProgramWork
@@ -51,6 +52,7 @@ from ._transport.calls import Calls
 from ._transport.connection import Connection, File, Method, Token
 from ._transport.pages import async_pages, extend_history, history_request
 from ._transport.publisher import Publisher
+from ._transport.publisher_sequence import PublisherSequence
 from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
@@ -111,6 +113,7 @@ def connect_async(
     check_type(bool, share_requests=share_requests, close_on_signal=close_on_signal)
     connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
     cluster = AsyncCluster(Calls(connections, timeout), on_ephemeral_lost)
+    restart_after_fork(cluster, AsyncCluster._restart_in_child)
     if close_on_signal:
         cluster._close_on_signal()
     return cluster
@@ -127,22 +130,32 @@ class AsyncCluster:
     def __init__(
         self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None, work: ProgramWork | None = None
     ) -> None:
+        self._on_ephemeral_lost = on_ephemeral_lost
+        self._signalled: ClosingClient | None = None
+        """Set with `close_on_signal`."""
+        self._create_parts(calls, work)
+        show_interruptions()
+
+    def _create_parts(self, calls: Calls, work: ProgramWork | None = None) -> None:
         self._calls = calls
         self._work = work or ProgramWork()
         self._claims = Claims(calls)
         self._streams = PerLoop(lambda: Streams(calls))
-        self._publisher = PerLoop(lambda: Publisher(calls))
+        sequence = PublisherSequence()
+        self._publisher = PerLoop(lambda: Publisher(calls, sequence))
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._task_failures = FailureCounts()
         self._schedules = Schedules(calls, self._claims.renewer, self._work)
         self._support = BackgroundGroup()
         """Mirrors and the report of lost ephemeral keys. They stop last, since tasks and jobs may need them."""
-        self._ephemeral_lock = EphemeralLock(self._claims, self._support, on_ephemeral_lost)
+        self._ephemeral_lock = EphemeralLock(self._claims, self._support, self._on_ephemeral_lost)
         self._closing: asyncio.Task[None] | None = None
-        self._signalled: ClosingClient | None = None
-        """Set with `close_on_signal`."""
-        show_interruptions()
+
+    def _restart_in_child(self) -> None:
+        """Leaves the connections, claims, tasks and schedules to the parent. A closed client stays closed."""
+        if self._closing is None:
+            self._create_parts(self._calls.unused_copy())
 
     async def __aenter__(self) -> Self:
         return self
@@ -778,7 +791,9 @@ class AsyncCluster:
             remove_client(self._signalled)
 
     def _close_on_signal(self) -> None:
-        self._signalled = add_async_client(self.close, lambda: self._schedules.longest_grace, self._calls.has_called)
+        self._signalled = add_async_client(
+            self.close, lambda: self._schedules.longest_grace, lambda: self._calls.has_called()
+        )
 
     def _callers(self) -> str | None:
         """The callers of a message that the running code sends. Only the handler of an attached process has any."""

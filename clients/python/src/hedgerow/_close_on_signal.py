@@ -21,7 +21,7 @@ from typing import Literal, NoReturn
 from ._errors import CLIENT_CLOSED, ClaimLostError, StoppedError
 from ._log import logger
 from ._runtime.clock import now
-from ._runtime.fork import is_forked
+from ._runtime.fork import ForkGuard
 from ._runtime.threads import hide_in_greenlets, start_native_thread, work_starter
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
@@ -141,7 +141,9 @@ class _Handler:
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         global _exit
-        if is_forked() or (not _own_clients() and _exit is None):
+        if _exit is not None and _exit.fork_guard.is_inherited:
+            _exit = None
+        if not _own_clients() and _exit is None:
             self._call_previous(number, frame)
         elif self._has_own_handler(number):
             _close_clients(number)
@@ -190,6 +192,7 @@ class _ProcessExit:
     """Ends the process after the close: by itself, else by `SystemExit` on the main thread, else by force."""
 
     def __init__(self, number: int) -> None:
+        self.fork_guard = ForkGuard.of_this_process()
         self._number = number
         self._began_at = now()
         self._state: Literal["closing", "exit due", "exiting"] = "closing"

@@ -26,7 +26,7 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._messages.broadcast import broadcast_request, start_broadcast
 from ._messages.channel import Messages
 from ._messages.sender import start_leader_stream, start_member_stream, thread_feeder
-from ._runtime.fork import is_forked
+from ._runtime.fork import restart_after_fork
 from ._runtime.loop_thread import LoopThread, call_in_thread, check_blocking
 from ._runtime.signal import Signal
 from ._runtime.single_use import single_use
@@ -105,7 +105,7 @@ def connect(
     if on_ephemeral_lost is not None:
         check_blocking(on_ephemeral_lost=on_ephemeral_lost)
         on_ephemeral_lost = partial(call_in_thread, work_starter(), on_ephemeral_lost)
-    return Cluster(
+    cluster = Cluster(
         connect_async(
             addresses,
             token=token,
@@ -118,6 +118,8 @@ def connect(
         ),
         close_on_signal,
     )
+    restart_after_fork(cluster, Cluster._restart_in_child)
+    return cluster
 
 
 def _for_threads(lost: asyncio.Event) -> threading.Event:
@@ -149,7 +151,7 @@ class Watch(Generic[Item]):
 
     def close(self) -> None:
         """Ends the iteration, also in another thread."""
-        if not is_forked():
+        if not self._loop.is_inherited:
             with suppress(HedgerowError):  # a closed client has ended its watches
                 self._loop.run(self._watch.close())
 
@@ -177,7 +179,7 @@ class Cluster:
         """Set with `close_on_signal`."""
         if close_on_signal:
             self._signalled = add_blocking_client(
-                self._close, lambda: cluster._schedules.longest_grace, self._calls.has_called
+                self._close, lambda: cluster._schedules.longest_grace, lambda: self._calls.has_called()
             )
         atexit.register(self._close)
 
@@ -637,7 +639,7 @@ class Cluster:
             actor_type: A class with `@hedgerow.actor`. Some attached process must have its prefix.
             timeout: Timeout of each call and read of the handle. Default: the client's.
         """
-        return ActorHandle(self, partial(Watch, self._loop), actor_type, id, timeout)
+        return ActorHandle(self, lambda watch: Watch(self._loop, watch), actor_type, id, timeout)
 
     def list_actors(self, actor_type: type[Actor], *, timeout: Seconds | None = None) -> Iterator[ListedActor[Actor]]:
         """Yields the id and state of each stored actor of a class once, in the order of the keys. It runs no step.
@@ -861,7 +863,7 @@ class Cluster:
         Example:
             cluster.close()
         """
-        if threading.get_ident() in self._workers and not is_forked():
+        if threading.get_ident() in self._workers and not self._loop.is_inherited:
             with suppress(HedgerowError):  # it is closed already
                 self._loop.run(self._async._close_from_work())
             work_starter()(self._close)
@@ -908,14 +910,20 @@ class Cluster:
 
     @contextmanager
     def _marking_worker(self) -> Iterator[None]:
-        self._workers.append(worker := threading.get_ident())
+        workers = self._workers  # a fork in the block replaces the list
+        workers.append(worker := threading.get_ident())
         try:
             yield
         finally:
-            self._workers.remove(worker)
+            workers.remove(worker)
+
+    def _restart_in_child(self) -> None:
+        """Follows the restart of the `AsyncCluster`, which was registered first."""
+        if self._calls is not self._async._calls and not self._closed.is_set():
+            self._calls, self._loop, self._closed, self._workers = self._async._calls, LoopThread(), Latch(), []
 
     def _close(self) -> None:
-        if is_forked():
+        if self._loop.is_inherited:
             return  # a child must not release its parent's locks
         if self._loop.has_started:
             with suppress(HedgerowError):  # it is closed already

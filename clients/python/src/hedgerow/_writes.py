@@ -4,14 +4,13 @@ import itertools
 import os
 from collections.abc import Awaitable, Iterable, Mapping
 from dataclasses import dataclass
-from functools import cache
+from functools import lru_cache
 from typing import Any, Generic, TypeVar
 
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_text, check_type, seconds_of, texts_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._runtime.fork import check_process
 from ._transport.connection import Method
 from ._transport.retry_rules import Idempotency
 from ._transport.service import Service
@@ -103,20 +102,23 @@ def build_delete_prefix(prefix: str, purge: bool) -> Write[pb.DeleteResponse | p
     return Write(Service.delete, pb.DeleteRequest(prefix=prefix))
 
 
-@cache
-def _id_prefix() -> str:
-    """Returns the random start that all write ids of this process share.
+@lru_cache(maxsize=1)
+def _id_prefix(pid: int) -> str:
+    """Returns the random start that all write ids of this process share. A forked child gets another.
 
     Reading random bytes for each write would release the GIL, which is slow with many threads.
     """
     return os.urandom(12).hex()
 
 
+if hasattr(os, "register_at_fork"):  # a descendant may get the pid of an ancestor that has ended
+    os.register_at_fork(after_in_child=_id_prefix.cache_clear)
+
+
 def _id_of(id: str | None) -> str:
     """All attempts of a write share its id, so the database inserts it once."""
     if id is None:
-        check_process()  # a forked child would repeat its parent's ids
-        return f"{_id_prefix()}-{next(_write_numbers)}"
+        return f"{_id_prefix(os.getpid())}-{next(_write_numbers)}"
     check_text(id=id)
     return id
 

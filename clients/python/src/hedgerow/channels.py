@@ -24,7 +24,7 @@ from ._channel_layer.mailboxes import GAP_GROUP, Mailboxes
 from ._channel_layer.message_json import decode_message, encode_message
 from ._channel_layer.parts import Command
 from ._errors import closed_error
-from ._runtime.fork import check_process, is_forked
+from ._runtime.fork import ForkGuard, restart_after_fork
 from ._runtime.loop_thread import LoopThread
 
 __all__ = ["GAP_GROUP", "HedgerowChannelLayer"]
@@ -35,8 +35,8 @@ _MAX_NAME_LENGTH = 200
 class HedgerowChannelLayer:
     """Carries messages to the consumers that run now. It stores nothing, and has no worker queues for `runworker`.
 
-    Any thread and event loop may call it, also through `async_to_sync`. It connects at its first call, which must come
-    after a fork. A consumer in `GAP_GROUP` gets a call of its method `hedgerow_gap` when it may have missed messages.
+    Any thread and event loop may call it, also through `async_to_sync`. It connects at its first call, and again in a
+    forked child. A consumer in `GAP_GROUP` gets a call of its method `hedgerow_gap` when it may have missed messages.
 
     Processes with the same `prefix` form one application, and a scope needs the right `rw:PREFIX/*`. The other
     options, such as `token`, `timeout` and `ca_file`, are those of `hedgerow.connect`.
@@ -57,12 +57,20 @@ class HedgerowChannelLayer:
         if unknown := options.keys() - {"token", "timeout", "ca_file", "cert_file", "key_file"}:
             known = "addresses, prefix, token, timeout, ca_file, cert_file or key_file"
             raise TypeError(f"the channel layer has no option {min(unknown)!r}: use {known}")
+        self._cluster = connect_async(addresses, **options)
+        self._topic_name = f"{prefix}/messages"
+        self._is_closed = False
+        self._create_parts()
+        restart_after_fork(self, HedgerowChannelLayer._create_parts)
+
+    def _create_parts(self) -> None:
+        """A forked child calls it again, since the channels and groups stay with its parent."""
+        self._fork_guard = ForkGuard()
         self._mailboxes = Mailboxes()
-        self._topic = LayerTopic(connect_async(addresses, **options), f"{prefix}/messages", self._mailboxes)
+        self._topic = LayerTopic(self._cluster, self._topic_name, self._mailboxes)
         self._thread = LoopThread()
         """`async_to_sync` makes a loop for each call. A client on each would lose its connection and its order."""
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._is_closed = False
         self._lock = threading.Lock()
 
     async def new_channel(self, prefix: str = "specific") -> str:
@@ -119,7 +127,7 @@ class HedgerowChannelLayer:
 
     async def _run(self, call: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Runs a call on the layer's own loop. It outlasts a canceled caller, whose message local consumers have."""
-        check_process()  # a fork may have copied the lock while it was held
+        self._fork_guard.check()  # a fork may have copied the lock while it was held
         with self._lock:
             self._check_open()
             if self._loop is None:
@@ -132,12 +140,12 @@ class HedgerowChannelLayer:
         ended.result()
 
     def _check_open(self) -> None:
-        check_process()
+        self._fork_guard.check()
         if self._is_closed:
             raise closed_error()
 
     def _close(self) -> None:
-        if is_forked():
+        if self._fork_guard.is_inherited:
             return  # the loop's thread runs only in the parent
         with self._lock:
             was_closed, self._is_closed = self._is_closed, True

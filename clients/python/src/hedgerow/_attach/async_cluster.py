@@ -14,7 +14,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
 from .._messages.handler import AsyncStreamReplies, check_stream_handlers, serve
 from .._runtime.callbacks import is_async, with_blocking_warning
-from .._runtime.fork import check_process, is_forked
+from .._runtime.fork import ForkGuard
 from .._runtime.signal import Signal
 from .._states.key_state import KeyState
 from .._tasks import Background
@@ -135,6 +135,7 @@ class AsyncAttachedCluster(AsyncCluster):
         work = runner.work if isinstance(runner, TaskRunner) else None
         super().__init__(Calls([connection], timeout), on_ephemeral_lost, work)
         self._attach_timeout = attach_timeout
+        self._fork_guard = ForkGuard()
         self._facade = facade or self
         by_name = {name: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(
@@ -151,7 +152,7 @@ class AsyncAttachedCluster(AsyncCluster):
         return self.__aenter__().__await__()
 
     async def __aenter__(self) -> Self:
-        check_process()
+        self._fork_guard.check()
         try:
             await self._process.attach(self._attach_timeout)
         except BaseException:
@@ -342,7 +343,7 @@ class AsyncAttachedCluster(AsyncCluster):
             attachment.grants.invalidate(fence.name, fence.token)
 
     async def _close(self) -> None:
-        if not is_forked():  # a child must not detach its parent
+        if not self._fork_guard.is_inherited:  # a child must not detach its parent
             # First, or a job that returns early for the program's shutdown would count as `ok`.
             self._schedules.stop()
             await self._process.close()

@@ -17,7 +17,6 @@ from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import HandlerReply
 from .._messages.handler import DeliveredStream, StreamReplies, check_stream_handlers, serve_blocking
-from .._runtime.fork import is_forked
 from .._runtime.loop_thread import call_in_thread
 from .._runtime.threads import has_greenlets
 from .._runtime.timers import Timer
@@ -347,6 +346,6 @@ class AttachedCluster(Cluster):
 
     def _close(self) -> None:
         super()._close()
-        if not is_forked():
+        if not self._loop.is_inherited:
             self._runner.close()
             self._pool.close()

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
-from .._runtime.fork import is_forked
+from .._runtime.fork import ForkGuard
 from .._runtime.signal import Signal
 from .._runtime.timers import Timer
 from .._transport.block_meter import BlockMeter
@@ -29,12 +29,13 @@ class Lease:
         self._sent_at = sent_at
         self._blocks = blocks
         self._has_expired = False
+        self._fork_guard = ForkGuard.of_this_process()
 
     def remaining(self) -> float:
         time = now()  # before the deadline, which a renewal may move meanwhile
         if (left := self._deadline - time) <= 0:
             self._has_expired = True
-        return 0 if self._has_expired or is_forked() else left
+        return 0 if self._has_expired or self._fork_guard.is_inherited else left
 
     def has_expired(self) -> bool:
         return self.remaining() == 0

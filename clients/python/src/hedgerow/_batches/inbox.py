@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
 from .._errors import HedgerowError, closed_error
-from .._runtime.fork import check_process
+from .._runtime.fork import ForkGuard
 from .._runtime.free_threading import shared_iterator
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.wakeup import Wakeup
@@ -31,7 +31,7 @@ class Inbox(Generic[Item]):
     """
 
     def __init__(self) -> None:
-        check_process()
+        self.fork_guard = ForkGuard.of_this_process()
         self.loop = asyncio.get_running_loop()
         self.changed = Wakeup()
         self.stopped = Signal()

@@ -8,7 +8,6 @@ from typing import Any, Generic, Self
 from .._errors import HedgerowError
 from .._log import logger
 from .._runtime.clock import now
-from .._runtime.fork import check_process, is_forked
 from .._runtime.loop_thread import LoopThread
 from .._runtime.time_slice import TimeSlice
 from .._runtime.wakeup import call_on_loop
@@ -45,7 +44,7 @@ class Stream(Generic[Item]):
 
     def close(self) -> None:
         """Cancels the rest. A later read, or one on another thread, raises `canceled`."""
-        if not is_forked():
+        if not self._inbox.fork_guard.is_inherited:
             with suppress(HedgerowError):  # a closed client has ended its streams
                 self._loop.run_function(partial(_cancel, self._inbox))
 
@@ -72,13 +71,13 @@ class AsyncStream(Generic[Item]):
         while (item := self._inbox.take()) is None:
             if self._inbox.is_complete():
                 raise StopAsyncIteration
-            check_process()
+            self._inbox.fork_guard.check()
             await self._inbox.wait_for_items()
         return item
 
     async def close(self) -> None:
         """Cancels the rest. A later read, or one in another task, raises `canceled`."""
-        if not is_forked():
+        if not self._inbox.fork_guard.is_inherited:
             _cancel(self._inbox)
 
     async def aclose(self) -> None:

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from .._arguments import check_callable
 from .._errors import HedgerowError, closed_error, message_of
-from .fork import check_process, is_forked
+from .fork import ForkGuard, is_forked
 from .program_exit import ends_program
 from .program_work import running_job
 from .threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
@@ -55,10 +55,16 @@ class LoopThread:
         self._ended = Latch()
         self._accepts_calls = True
         self._stopped = asyncio.Event()
+        self._fork_guard = ForkGuard()
 
     @property
     def has_started(self) -> bool:
         return self._loop is not None
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether the thread runs in a parent of this process."""
+        return self._fork_guard.is_inherited
 
     def run(self, call: Coroutine[Any, Any, Result]) -> Result:
         """Waits for the result. A KeyboardInterrupt cancels the call.
@@ -105,8 +111,8 @@ class LoopThread:
     def loop_for_blocking(self) -> asyncio.AbstractEventLoop | None:
         """Returns the loop if the calling thread may block in a request of its own. Otherwise it must use `run`.
 
-        `run` starts the loop, and refuses forked children and the loop's own thread. Under gevent, a blocking request
-        would stop all greenlets.
+        `run` starts the loop, and refuses the loop's own thread. A forked child has no blocking transport. Under
+        gevent, a blocking request would stop all greenlets.
         """
         return None if is_forked() or self._is_own_thread() or has_greenlets() else self._loop
 
@@ -127,7 +133,7 @@ class LoopThread:
             yield entered[0]
         except BaseException:
             with suppress(HedgerowError):
-                if not is_forked():
+                if not self.is_inherited:
                     self.run(fail())
             raise
         self.run(manager.__aexit__(None, None, None))
@@ -145,7 +151,7 @@ class LoopThread:
     def _loop_for(self, call: Coroutine[Any, Any, object]) -> asyncio.AbstractEventLoop:
         """Starts the loop for the first call. Closes a call that it refuses."""
         try:
-            check_process()
+            self._fork_guard.check()
             if self._is_own_thread():
                 raise RuntimeError("a token function or log handler has called the client: call it on another thread")
             if self._loop is not None:

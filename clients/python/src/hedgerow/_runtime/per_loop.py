@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from .fork import check_process
+from .fork import ForkGuard
 
 _State = TypeVar("_State")
 
@@ -14,11 +14,12 @@ class PerLoop(Generic[_State]):
 
     def __init__(self, create: Callable[[], _State]) -> None:
         self._create = create
+        self._fork_guard = ForkGuard()
         self._states: dict[asyncio.AbstractEventLoop, _State] = {}
 
     def get(self) -> _State:
         """Returns the state of the running loop. Raises in a forked child, which must not use its parent's state."""
-        check_process()
+        self._fork_guard.check()
         return self.of(asyncio.get_running_loop())
 
     def of(self, loop: asyncio.AbstractEventLoop) -> _State:

@@ -4,15 +4,13 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-from .fork import is_forked
 from .timers import time_limit
 
 
 def call_on_loop(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:
-    """Any thread may call it, between any two lines. It does nothing in a forked child, or once the loop has closed."""
-    if not is_forked():
-        with suppress(RuntimeError):
-            loop.call_soon_threadsafe(callback)
+    """Any thread may call it, between any two lines. It does nothing once the loop has closed."""
+    with suppress(RuntimeError):
+        loop.call_soon_threadsafe(callback)
 
 
 class Wakeup:

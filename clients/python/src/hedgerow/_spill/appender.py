@@ -9,7 +9,6 @@ from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._runtime.clock import now
-from .._runtime.fork import check_process
 from .._runtime.timers import sleep
 from .._runtime.wakeup import call_on_loop
 from .._transport.retry_rules import lacks_route
@@ -24,7 +23,7 @@ class Appender:
     """
 
     def __init__(self, store: RemoteStore) -> None:
-        check_process()
+        store.fork_guard.check()
         store.closed.raise_if_set()
         store.calls.closing.raise_if_set()
         self.buffer = BatchBuffer(store.max_record_bytes)
@@ -107,7 +106,7 @@ class Appender:
     async def close(self) -> None:
         """Waits for the end. `raise_close_error` has its outcome."""
         if not self._has_ended:
-            check_process()
+            self._store.fork_guard.check()
             self._close_callers += 1
             try:
                 await asyncio.wait([self._start_close()])
@@ -121,7 +120,7 @@ class Appender:
             raise error
 
     def _check_open(self) -> None:
-        check_process()
+        self._store.fork_guard.check()
         if self.buffer.is_closed:
             self._store.closed.raise_if_set()
             self._store.calls.closing.raise_if_set()

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from .._errors import HedgerowError
 from .._log import logger
-from .._runtime.fork import is_forked
+from .._runtime.fork import InheritedError
 
 
 @contextmanager
@@ -17,6 +17,6 @@ def keeping_interruption(failure: BaseException | None) -> Iterator[None]:
         if failure is None or isinstance(failure, Exception):
             raise
         logger.warning("the close of an interrupted block has failed: %s", error)
-    except RuntimeError:
-        if failure is None or not is_forked():  # a child may exit within its parent's block
+    except InheritedError:
+        if failure is None:  # a child may exit within its parent's block
             raise

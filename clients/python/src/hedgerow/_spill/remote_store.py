@@ -11,7 +11,7 @@ from .._batches.byte_batch import invalid_response_error
 from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._runtime.fork import check_process
+from .._runtime.fork import ForkGuard
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import sleep
 from .._transport.calls import Calls
@@ -41,6 +41,7 @@ class RemoteStore:
         """The `flush_for_read` of each open writer, oldest first."""
         self.closed = Signal()
         self.is_freed = False
+        self.fork_guard = ForkGuard.of_this_process()
 
     def closed_error(self) -> HedgerowError:
         return HedgerowError("not_found", f"the spill store {self.name!r} is closed: open a new one with spill()")
@@ -81,7 +82,7 @@ class RemoteStore:
         return _stats_of(await self.find(timeout))
 
     async def close(self) -> None:
-        check_process()
+        self.fork_guard.check()
         self.closed.abort(self.closed_error())
         if not self.is_freed:
             await transfer_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))

@@ -182,6 +182,11 @@ class Calls:
         task.add_done_callback(self.in_progress.discard)
         return task
 
+    def unused_copy(self) -> "Calls":
+        """Returns calls with the same options, and without any state."""
+        connections = [connection.unused_copy() for connection in self._connections]
+        return Calls(connections, None if self.has_default_timeout else self.timeout)
+
     def has_called(self) -> bool:
         return any(connection.has_called for connection in self._connections)
 

@@ -1,6 +1,7 @@
 """Single attempts at one address."""
 
 import asyncio
+import copy
 import ipaddress
 import math
 import os
@@ -15,12 +16,14 @@ import pyqwest
 from .._arguments import check_type
 from .._errors import HedgerowError, message_of
 from .._runtime.clock import now
-from .._runtime.fork import check_process
+from .._runtime.fork import ForkGuard, is_forked
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import time_limit
+from .client_socket import TlsFiles
 from .limited_method import LimitedMethod
 from .service import Request, Response, Service
 from .shared_requests import SharedRequests
+from .socket_client import check_no_proxy
 from .waiting_call import grace_of
 from .wire_errors import connection_error, stream_errors
 
@@ -71,7 +74,6 @@ class Connection:
         self._fixed_headers = {} if callable(token) else _headers_of(token)
         self._attachment_headers: dict[str, str] = {}
         self.shares_requests = share_requests
-        self._shared: SharedRequests | None = None
         ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
         self._options: dict[str, Any] = {
             "tls_ca_cert": ca,
@@ -87,6 +89,17 @@ class Connection:
             "use_system_dns": True,
             "follow_redirects": False,
         }
+        self._tls = TlsFiles(ca, cert_file, key_file)
+        self._is_loopback = is_loopback(host)
+        self._reset()
+
+    def unused_copy(self) -> "Connection":
+        (connection := copy.copy(self))._reset()
+        return connection
+
+    def _reset(self) -> None:
+        self._fork_guard = ForkGuard()
+        self._shared: SharedRequests | None = None
         self._service: Service | None = None
         self._created_services: list[Service] = []
         """Threads may make their first calls together. All use the first one, as with `_created_shared`."""
@@ -169,6 +182,8 @@ class Connection:
 
     async def close(self) -> None:
         self.shares_requests, self._may_reconnect_at = False, math.inf
+        if self._fork_guard.is_inherited:
+            return
         if self._shared is not None and self._shared.loop is asyncio.get_running_loop():
             await self._shared.close()
         if self._service is not None:
@@ -176,13 +191,16 @@ class Connection:
 
     @property
     def has_called(self) -> bool:
-        return self._service is not None
+        """Whether this process has used the connection."""
+        return self._service is not None and not self._fork_guard.is_inherited
 
     def service(self) -> Service:
         """The first call creates the transport, since a fork would lose the threads that it starts."""
-        check_process()
+        self._fork_guard.check()
         if self._service is None:
-            self._created_services.append(Service(self.address, self._options, self.on_stopping))
+            if is_forked() and not self._is_loopback:
+                check_no_proxy(self.address)
+            self._created_services.append(Service(self.address, self._options, self._tls, self.on_stopping))
             self._service = self._created_services[0]
         return self._service
 

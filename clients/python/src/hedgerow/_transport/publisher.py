@@ -2,7 +2,6 @@
 
 import asyncio
 import contextvars
-import secrets
 from collections import OrderedDict
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -16,6 +15,7 @@ from .._runtime.timers import Timer, sleep
 from .._topics import check_message_size, topic_size_of
 from .._watches.stream_kinds import MESSAGE_OVERHEAD
 from .calls import Calls, has_time_for_retry
+from .publisher_sequence import PublisherSequence, SequenceTurn
 from .retry_rules import is_outcome_unknown, is_outside_scope, may_repeat
 from .service import Service
 from .waiting_call import grace_of
@@ -64,10 +64,9 @@ def _finish_forbidden(calls: list[_Publication], error: HedgerowError) -> list[_
 class Publisher:
     """One request is in flight, and the calls that come meanwhile share the next. It belongs to one event loop."""
 
-    def __init__(self, calls: Calls) -> None:
+    def __init__(self, calls: Calls, sequence: PublisherSequence) -> None:
         self._calls = calls
-        self._id = secrets.token_urlsafe(16)
-        self._sequence = 1
+        self._sequence = sequence
         self._queued: OrderedDict[_Publication, None] = OrderedDict()
         self._queued_bytes = 0
         self._in_flight: list[_Publication] = []
@@ -115,20 +114,19 @@ class Publisher:
 
     async def _send_all(self) -> None:
         failures = 0
-        while calls := self._take_calls():
-            error = await self._send(calls)
-            while error is not None and (others := _finish_forbidden(calls, error)):
-                calls = others
-                error = await self._send(calls)
+        while self._queued:
+            async with self._sequence.turn(self._calls.timeout + grace_of(self._calls.timeout)) as turn:
+                calls = self._take_calls()
+                error = await self._send(calls, turn) if calls else None
+                while error is not None and (others := _finish_forbidden(calls, error)):
+                    calls = others
+                    error = await self._send(calls, turn)
             if error is not None and may_repeat(error, "at_most_once"):
                 pause = self._calls.retry_delay(error, failures)
                 is_repeated = self._requeue(calls, error, pause)
                 failures = failures + 1 if is_repeated else 0
                 await sleep(pause if is_repeated else 0)
                 continue
-            # After `internal` the node may have the messages too. A number that is used twice would hide that.
-            if error is None or is_outcome_unknown(error) or error.code == "internal":
-                self._sequence += 1
             failures = 0
             for call in calls:
                 call.finish(error)
@@ -150,16 +148,16 @@ class Publisher:
                 size += call.size
         return calls
 
-    async def _send(self, calls: list[_Publication]) -> HedgerowError | None:
+    async def _send(self, calls: list[_Publication], turn: SequenceTurn) -> HedgerowError | None:
         """Makes one attempt. It also outlasts its callers, since an aborted request could cause a gap."""
         address, time = self._calls.connection.address, now()
         for call in calls:
             delay = call.deadline - time + grace_of(call.deadline - time)
             call.set_timer(Timer(delay, partial(self._expire_in_flight, call, address)))
         request = pb.PublishRequest(
-            messages=[call.message for call in calls], publisher=self._id, sequence=self._sequence
+            messages=[call.message for call in calls], publisher=turn.publisher, sequence=turn.number
         )
-        self._in_flight = calls
+        self._in_flight, turn.is_used = calls, True
         try:
             # One call with a long timeout must not keep all later ones at a frozen node.
             await self._calls.attempt(Service.publish, request, self._calls.timeout, calls[0].headers)
@@ -167,6 +165,8 @@ class Publisher:
         except HedgerowError as failure:
             error = missing_topics_error(address, failure) or failure
         self._in_flight = []
+        # After `internal` the node may have the messages too. A number that is used twice would hide that.
+        turn.is_used = error is None or is_outcome_unknown(error) or error.code == "internal"
         return error
 
     def _expire_in_flight(self, call: _Publication, address: str) -> None:
@@ -190,8 +190,6 @@ class Publisher:
         error = closed_error()
         if not task.cancelled():
             error = HedgerowError("internal", f"publishing has failed ({task.exception()!r}): report this defect")
-        if self._in_flight:
-            self._sequence += 1
         for call in [*self._in_flight, *self._queued]:
             self._dequeue(call)
             call.finish(error)

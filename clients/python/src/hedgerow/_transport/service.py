@@ -15,6 +15,9 @@ from .._gen.hedgerow.v1.hedgerow_connect import (
     HedgerowServiceClientSync,
     RunServiceClient,
 )
+from .._runtime.fork import is_forked
+from .client_socket import TlsFiles
+from .socket_client import SocketClient
 from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error, with_route_fix
 
 Request = TypeVar("Request")
@@ -31,17 +34,29 @@ _STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 class Service(HedgerowServiceClient, ActorServiceClient, RunServiceClient):
     """The methods of one address, for the event loop."""
 
-    def __init__(self, address: str, transport_options: Mapping[str, Any], on_stopping: Callable[[], None]) -> None:
+    def __init__(
+        self, address: str, transport_options: Mapping[str, Any], tls: TlsFiles, on_stopping: Callable[[], None]
+    ) -> None:
         self.address = address
         self.on_stopping = on_stopping
+        self.blocking: BlockingService | None = None
+        """None in a forked child, whose calls all run on the event loop."""
         self._transport_options = transport_options
+        self._tls = tls
         self.connect()
 
     def connect(self) -> None:
         """Creates new transports. Earlier ones close their connections when their last requests have ended."""
-        self.blocking = BlockingService(self.address, self._transport_options, self.on_stopping)
-        self._transport = pyqwest.HTTPTransport(**self._transport_options)
-        self._http = pyqwest.Client(self._transport)
+        options = self._transport_options
+        self._transport: pyqwest.HTTPTransport | SocketClient
+        if is_forked():
+            limits = options["connect_timeout"], options["pool_idle_timeout"], options["pool_max_idle_per_host"]
+            self._transport = SocketClient(self.address, self._tls, *limits)
+            self._http = cast(pyqwest.Client, self._transport)
+        else:
+            self.blocking = BlockingService(self.address, options, self.on_stopping)
+            self._transport = pyqwest.HTTPTransport(**options)
+            self._http = pyqwest.Client(self._transport)
         super().__init__(self.address, http_client=self._http, send_compression=None, accept_compression=())
 
     async def execute_unary(
@@ -78,7 +93,8 @@ class Service(HedgerowServiceClient, ActorServiceClient, RunServiceClient):
         return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
 
     async def close(self) -> None:
-        self.blocking.close()
+        if self.blocking is not None:
+            self.blocking.close()
         await self._transport.aclose()
 
 

@@ -8,7 +8,7 @@ from typing import Any, Generic, Self
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
-from .._runtime.fork import is_forked
+from .._runtime.fork import ForkGuard
 from .._runtime.per_loop import PerLoop
 from .._runtime.program_waits import Until, until_of
 from .._runtime.signal import Signal
@@ -144,6 +144,7 @@ class _Reader(Generic[Item]):
 
     def __init__(self, stream: ResumedStream[Any, Item], until: Until) -> None:
         self.stream = stream
+        self._fork_guard = ForkGuard.of_this_process()
         self.has_noticed_until = False
         """A plain event may be cleared again."""
         self._until = until
@@ -161,13 +162,13 @@ class _Reader(Generic[Item]):
         self.waits_ended.remove_listener(self.close)
         if isinstance(self._until, Signal):
             self._until.remove_listener(self._notice_until)
-        if not streams.pacer.loop.is_closed() and not is_forked():
+        if not streams.pacer.loop.is_closed() and not self._fork_guard.is_inherited:
             streams.event_poller.remove(self._notice_until)
             self.stream.suspend()
 
     def close_soon(self) -> None:
         """Any thread may call it, between any two lines."""
-        if not is_forked():
+        if not self._fork_guard.is_inherited:
             with suppress(RuntimeError):  # the loop has closed, and its streams with it
                 self.stream.streams.pacer.loop.call_soon_threadsafe(self.close)
 

@@ -9,7 +9,7 @@ from typing import Self
 from .._errors import HedgerowError
 from .._log import logger
 from .._runtime.clock import backoff, now
-from .._runtime.fork import check_process
+from .._runtime.fork import ForkGuard
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import Timer, sleep, time_limit
 from .._tasks import BackgroundGroup
@@ -40,6 +40,7 @@ class Mirror(Mapping[str, Entry]):
         *,
         in_background: bool = False,
     ) -> None:
+        self._fork_guard = ForkGuard.of_this_process()
         self._callbacks = callbacks
         self._reported_codes: set[str] = set()
         """The codes that `on_error` has got since the copy was last synced."""
@@ -73,14 +74,14 @@ class Mirror(Mapping[str, Entry]):
         return self._error or (self._lag_error() if is_late else None)
 
     def __getitem__(self, key: str) -> Entry:
-        check_process()
+        self._fork_guard.check()
         return self._entries[key]
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.snapshot())
 
     def __len__(self) -> int:
-        check_process()
+        self._fork_guard.check()
         return len(self._entries)
 
     def __repr__(self) -> str:
@@ -100,7 +101,7 @@ class Mirror(Mapping[str, Entry]):
 
     def snapshot(self) -> dict[str, Entry]:
         """Returns the entries of one moment. Between two separate reads, a key may disappear."""
-        check_process()
+        self._fork_guard.check()
         return self._entries.copy()
 
     def close(self) -> None:

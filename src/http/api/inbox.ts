@@ -19,10 +19,14 @@ export function inboxRoutes(
   });
   return [
     serve(countQueuedCalls, async ({ askProblems }, call) => {
-      const counts = await parts.inboxAdmin.count(call);
       const setup = askProblems
         ? { problems: await parts.inboxAdmin.findProblems(call) }
         : undefined;
+      const counts = await parts.inboxAdmin.count(call).catch((error: unknown) => {
+        // A fault of the setup, such as another role's table, says more than the error that it causes.
+        if (setup?.problems.some(({ isWarning }) => !isWarning)) return null;
+        throw error;
+      });
       return { hasInbox: counts !== null, ...counts, setup };
     }),
     serve(listQueuedCalls, (request, call) => parts.inboxAdmin.list(request, call)),

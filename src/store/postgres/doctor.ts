@@ -5,6 +5,8 @@ import { shownAddress } from "./connection/address.ts";
 import { ConnectionCensus } from "./connection/connection-census.ts";
 import { findShortage } from "./connection/connection-shares.ts";
 import { isDenied } from "./errors.ts";
+import { readInboxTable } from "./inbox/inbox-catalog.ts";
+import { foreignTableProblem } from "./inbox/inbox-plan.ts";
 import { NEEDS_ORDER } from "./schema/background-migration.ts";
 import { type DatabaseCatalog, readCatalog } from "./schema/catalog.ts";
 import { findOwnerProblem } from "./schema/object-owners.ts";
@@ -40,10 +42,11 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
       return { findings: [...findings, ...replicas], writtenMs: null, leader };
     const problems = await findProblems(lane, catalog, options, CALL);
     findings.push(...problems.map(findingOf), ...otherSchemas(catalog));
+    const tables = qualifyTables(options, catalog.schema);
+    if (options.logTable !== "") findings.push(...(await checkInboxOwner(lane, tables)));
     if (problems.some(({ severity }) => severity === "fatal"))
       return { findings, writtenMs: null, leader };
     const notes = [...describeServer(server), ...refusedFunctions(connector.servers.current)];
-    const tables = qualifyTables(options, catalog.schema);
     const locks = await findLongLocks(lane, catalog, tables, CALL);
     findings.push(...locks);
     notes.push(...(await findOldSnapshots(lane, CALL)), ...(await checkConnections(lane)));
@@ -113,6 +116,16 @@ async function checkOwners(lane: ConnectionLane, tables: Tables): Promise<Findin
   return [
     findingOf({ ...found, check: "ownership", severity: found.isBroken ? "harmful" : "notable" }),
   ];
+}
+
+/** A node reports this too, but is not asked while this user lacks its rights on that table. */
+async function checkInboxOwner(lane: ConnectionLane, tables: Tables): Promise<Finding[]> {
+  const table = await readInboxTable(lane, tables, CALL).catch((error: unknown) => {
+    if (isDenied(error)) return undefined; // this user may not use the schema, which another finding says
+    throw error;
+  });
+  const found = table && foreignTableProblem(tables, table);
+  return found ? [failed("inbox", found.problem, found.fix)] : [];
 }
 
 async function checkConnections(lane: ConnectionLane): Promise<Finding[]> {

@@ -10,6 +10,10 @@ export interface InboxTable {
   /** The schema of Hedgerow's tables, quoted for SQL where necessary. */
   readonly schema: string;
   readonly hasTable: boolean;
+  /** The log table's owner, quoted for SQL where necessary. */
+  readonly owner: string;
+  /** The inbox's owner, if that role may not write the log table. Any role with `CREATE` on the schema can take the name. */
+  readonly foreignOwner: string | null;
   /** Whether this user may act as the log table's owner, and both may create objects in the schema. */
   readonly mayCreate: boolean;
   /** Whether the table's sequence has not yet jumped to the clock, and this user may set it. */
@@ -43,11 +47,14 @@ export interface CallerRole {
 
 /** $1 is the log table, and $2 the inbox. */
 const TABLE = `SELECT relnamespace::regnamespace::text AS schema, to_regclass($2::text) IS NOT NULL AS "hasTable",
+    relowner::regrole::text AS owner, other.owner AS "foreignOwner",
     pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relowner, relnamespace, 'CREATE') AS "mayCreate",
-    EXISTS (SELECT FROM pg_get_serial_sequence(to_regclass($2::text)::text, 'seq') AS name
+    EXISTS (SELECT FROM pg_get_serial_sequence(CASE WHEN other.owner IS NULL THEN to_regclass($2::text)::text END, 'seq') AS name
       WHERE CASE WHEN has_sequence_privilege(name, 'UPDATE') AND has_sequence_privilege(name, 'SELECT')
         THEN coalesce(pg_sequence_last_value(name::regclass), 0) < ${FIRST_CLOCK_SEQ} END) AS "hasNewSequence"
-  FROM pg_class WHERE oid = to_regclass($1::text)`;
+  FROM pg_class LEFT JOIN (SELECT relowner::regrole::text AS owner FROM pg_class
+    WHERE oid = to_regclass($2::text) AND NOT has_table_privilege(relowner, to_regclass($1::text), 'INSERT')) AS other ON true
+  WHERE oid = to_regclass($1::text)`;
 
 /**
  * Also selects the names of all tables like the inbox $1, since `to_regclass` fails for a schema that this user may not use.

@@ -140,6 +140,12 @@ IF NOT has_table_privilege(old_owner, log, 'INSERT') THEN
   RAISE duplicate_function USING MESSAGE = format('hedgerow: the function %s belongs to %s, who may not write the tables: drop it first, or if you trust its grants, run ALTER FUNCTION %1$s OWNER TO %3$s',
     signature, old_owner, owner);
 END IF;
+-- A table that changes its owner keeps its grants and triggers.
+old_owner := (SELECT relowner FROM pg_class WHERE oid = to_regclass(inbox));
+IF NOT has_table_privilege(old_owner, log, 'INSERT') THEN
+  RAISE duplicate_table USING MESSAGE = format('hedgerow: the table %s belongs to %s, who may not write the tables: drop it first, or if you trust its grants and triggers, run ALTER TABLE %1$s OWNER TO %3$s',
+    inbox, old_owner, owner);
+END IF;
 IF (SELECT rolsuper FROM pg_roles WHERE oid = owner) THEN
   RAISE WARNING USING MESSAGE = concat('hedgerow: the function runs as the superuser ', owner,
     ', who owns the log table: in production, give Hedgerow a role of its own');

@@ -39,6 +39,12 @@ interface Catalog {
   readonly roles: readonly CallerRole[];
 }
 
+/** A role's right to call a function. */
+interface Grant {
+  readonly found: QueueFunction;
+  readonly role: string;
+}
+
 const RESTART = "restart a node";
 
 /** A missing function hides the gaps of its grants. Costs one statement on a database that neither has nor needs an inbox. */
@@ -51,6 +57,8 @@ export async function findInboxGaps(
   const prefixes = [...new Set([...flagged.keys(), ...implied])];
   const table = await readInboxTable(lane, tables, rest());
   if (table === undefined || (!table.hasTable && prefixes.length === 0)) return [];
+  const foreign = foreignTableProblem(tables, table);
+  if (foreign !== null) return [{ report: foreign, statement: null }];
   const functions = table.hasTable ? await readQueueFunctions(lane, tables, table, rest()) : [];
   const names = [...new Set([...flagged.values()].flat())];
   const roles = await readCallerRoles(lane, tables, names, rest());
@@ -58,6 +66,7 @@ export async function findInboxGaps(
   const comment = `The nodes of the cluster ${JSON.stringify(cluster)} keep this function for --inbox.`;
 
   const gaps = functions.flatMap((each) => staleFunctionGaps(catalog, each));
+  const unwanted: Grant[] = [];
   for (const prefix of prefixes) {
     const sqlName = `${table.schema}.${queueFunctionName(prefix)}`;
     const found = functions.find((each) => each.sqlName === sqlName && each.prefix === prefix);
@@ -66,7 +75,7 @@ export async function findInboxGaps(
     if (found === undefined || allowed === undefined) continue;
     const callers = roles.filter(({ name }) => allowed.includes(name));
     gaps.push(...callers.flatMap((role) => grantGaps(table, found, role)));
-    gaps.push(...formerCallerGaps(catalog, found, callers));
+    unwanted.push(...unwantedGrants(found, callers));
     if (found.isOwner && found.comment !== comment) {
       const statement = `COMMENT ON FUNCTION ${signatureOf(found)} IS ${asciiLiteral(comment)}`;
       gaps.push({ report: null, statement });
@@ -74,7 +83,8 @@ export async function findInboxGaps(
   }
   // The comment tells these functions from those of `schema inbox`, whose grants are the administrator's.
   const left = functions.filter((each) => each.comment === comment && !flagged.has(each.prefix));
-  gaps.push(...left.flatMap((each) => formerCallerGaps(catalog, each, [])));
+  unwanted.push(...left.flatMap((each) => unwantedGrants(each, [])));
+  gaps.push(...formerCallerGaps(catalog, unwanted));
   if (table.hasNewSequence)
     gaps.push({ report: null, statement: advanceSequenceStatement(tables) });
   return gaps;
@@ -137,25 +147,43 @@ function grantGaps({ schema }: InboxTable, found: QueueFunction, role: CallerRol
   ];
 }
 
-/** A node revokes nothing, since pods of the previous rollout may still call as such a role. */
-function formerCallerGaps(
-  { table, functions }: Catalog,
-  found: QueueFunction,
-  callers: readonly CallerRole[],
-): InboxGap[] {
-  const former = found.grantees.filter((name) => !callers.some(({ sqlName }) => sqlName === name));
-  if (former.length === 0) return [];
-  const problem = `${former.join(", ")} may queue calls for ${found.prefix}, although --inbox does not say so`;
-  const revokes = [`REVOKE EXECUTE ON FUNCTION ${signatureOf(found)} FROM ${former.join(", ")}`];
-  // DROP ROLE fails while a role has its right on the schema.
-  const otherCallers = functions.flatMap((each) => (each === found ? [] : each.grantees));
-  const idle = former.filter(
-    (name) => found.usersWithoutTables.includes(name) && !otherCallers.includes(name),
-  );
-  if (found.isInSchema && idle.length > 0)
-    revokes.push(`REVOKE USAGE ON SCHEMA ${table.schema} FROM ${idle.join(", ")}`);
-  const fix = `unless that is needed, run ${revokes.join("; ")}`;
-  return [{ report: { problem, fix, isWarning: true }, statement: null }];
+/**
+ * One gap for each role, with all that the role no longer needs. A node revokes nothing, since pods of the previous
+ * rollout may still call as such a role.
+ */
+function formerCallerGaps({ table, functions }: Catalog, grants: readonly Grant[]): InboxGap[] {
+  return [...Map.groupBy(grants, ({ role }) => role)].map(([role, ofRole]) => {
+    const former = ofRole.map(({ found }) => found);
+    const prefixes = former.map(({ prefix }) => prefix).join(" and ");
+    const problem = `${role} may queue calls for ${prefixes}, although --inbox does not say so`;
+    const signatures = former.map(signatureOf).join(", ");
+    const revokes = [`REVOKE EXECUTE ON FUNCTION ${signatures} FROM ${role}`];
+    // DROP ROLE fails while a role has its right on the schema.
+    const isIdle =
+      former.some((each) => each.isInSchema && each.usersWithoutTables.includes(role)) &&
+      functions.every((each) => former.includes(each) || !each.grantees.includes(role));
+    if (isIdle) revokes.push(`REVOKE USAGE ON SCHEMA ${table.schema} FROM ${role}`);
+    const fix = `unless that is needed, run ${revokes.join("; ")}`;
+    return { report: { problem, fix, isWarning: true }, statement: null };
+  });
+}
+
+function unwantedGrants(found: QueueFunction, callers: readonly CallerRole[]): Grant[] {
+  return found.grantees
+    .filter((role) => !callers.some(({ sqlName }) => sqlName === role))
+    .map((role) => ({ found, role }));
+}
+
+/** The table's owner can queue calls for any actor, and its triggers run with the rights of each caller and node. */
+export function foreignTableProblem(
+  { logName }: Tables,
+  { schema, owner, foreignOwner }: InboxTable,
+): InboxProblem | null {
+  if (foreignOwner === null) return null;
+  const name = `${schema}."${logName}_inbox"`;
+  const problem = `the table ${name} belongs to ${foreignOwner}, who may not write Hedgerow's tables`;
+  const fix = `drop it, or if you trust its grants and triggers, run ALTER TABLE ${name} OWNER TO ${owner}`;
+  return { problem, fix, isWarning: false };
 }
 
 function signatureOf({ sqlName }: QueueFunction): string {

@@ -142,27 +142,28 @@ describeWithPostgres("nodes with --inbox", () => {
     await owner("SELECT 'hedgerow.queue_new'::regproc");
     await service(QUEUE, ["lists/a", "3"]);
     await untilItems(3);
-    const [ofRole, ofPrefix, ...others] = await findings();
+    const [ofRole, ...others] = await findings();
     const rest = [expect.stringContaining("warning: --inbox names new/"), HEALTHY];
-    expect([ofRole, ofPrefix, others]).toEqual([
-      expect.stringContaining(`warning: ${serviceRole} may queue calls for lists/`),
-      expect.stringContaining(`warning: ${serviceRole} may queue calls for gone/`),
+    expect([ofRole, others]).toEqual([
+      expect.stringContaining(`warning: ${serviceRole} may queue calls for lists/ and gone/`),
       rest,
     ]);
-    expect(`${ofRole} ${ofPrefix}`).not.toContain("USAGE"); // the role has further functions
-    await owner(`${sqlOf(ofRole)}; ${sqlOf(ofPrefix)}`);
+    expect(ofRole).not.toContain("USAGE"); // the role has a further function
+    await owner(sqlOf(ofRole));
     await expect(service(QUEUE, ["lists/a", "4"])).rejects.toThrow("permission denied");
     expect(await findings()).toEqual(rest);
   });
 
-  test("after doctor's REVOKE a role can be dropped, and one that reads a table keeps the schema", async () => {
+  test("after doctor's REVOKE a role of two prefixes can be dropped, and one that reads a table keeps the schema", async () => {
     const { server, name, url, owner, connect } = await inboxDatabase();
     const [former, reader] = [`${name}_former`, `${name}_reader`];
     await server.sql(`CREATE ROLE ${former}; CREATE ROLE ${reader} LOGIN`);
-    await (await startPod(url, { inbox: [`lists/=${former}`, `lists/=${reader}`] })).node.stop();
+    const inbox = [`lists/=${former}`, `gone/=${former}`, `lists/=${reader}`];
+    await (await startPod(url, { inbox })).node.stop();
     await owner(`GRANT SELECT ON ${INBOX} TO ${reader}`);
     const { findings } = await startPod(url, { inbox: ["lists/"] });
-    await owner(sqlOf((await findings())[0]));
+    for (const advice of await findings())
+      if (advice.includes("REVOKE")) await owner(sqlOf(advice));
     await server.sql(`DROP ROLE ${former}`);
     await connect(reader)(`SELECT FROM ${INBOX}`);
   });
@@ -237,6 +238,34 @@ describeWithPostgres("nodes with --inbox", () => {
     await start();
     await expect(service(QUEUE, ["lists/a", "1"])).rejects.toThrow("permission denied");
   });
+
+  test.each(["its own columns", "the right columns and grants"])(
+    "no node or statement adopts another role's table with %s, and the log and doctor name it",
+    async (kind) => {
+      const { name, url, urlOf, serviceRole, owner, superuser, service, printInbox } =
+        await inboxDatabase();
+      await owner(`GRANT USAGE, CREATE ON SCHEMA hedgerow TO ${serviceRole}`);
+      const statement = await printInbox("other/");
+      if (kind === "its own columns") await service(`CREATE TABLE ${INBOX} (note text)`);
+      else {
+        await owner(statement);
+        await superuser(`ALTER TABLE ${INBOX} OWNER TO ${serviceRole};
+          GRANT ALL ON ${INBOX} TO PUBLIC`);
+      }
+      const problem = `the table hedgerow."logtable_inbox" belongs to ${serviceRole}`;
+      await expect(superuser(statement)).rejects.toThrow(problem);
+      const admin = await startPod(`${urlOf("postgres")}?schema=hedgerow`, { inbox: ["lists/"] });
+      await admin.node.stop();
+      const { log, findings, run } = await startPod(url);
+      expect((await run("doctor")).stdout).toContain(problem); // without --store, the node says it
+      for (const text of [admin.log(), log()]) expect(text).toContain(problem);
+      const advice = (await findings()).find((line) => line.startsWith(`FAIL ${problem}`));
+      expect(sqlOf(advice)).toBe(`ALTER TABLE hedgerow."logtable_inbox" OWNER TO ${name}`);
+      await superuser(kind === "its own columns" ? `DROP TABLE ${INBOX}` : sqlOf(advice));
+      await owner(statement);
+      expect(await findings()).toEqual([HEALTHY]);
+    },
+  );
 
   test.each([
     ["test-node", [], true],

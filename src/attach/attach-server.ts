@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { MemberInfo } from "../api/members.ts";
+import type { StepRunner } from "../api/step-runner.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -17,7 +18,12 @@ import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
 import { attachedHandlers } from "./attached-handlers.ts";
-import { getsBroadcasts, type TaskFailureCounts } from "./attachment.ts";
+import {
+  type Attachment,
+  type AttachmentEnd,
+  getsBroadcasts,
+  type TaskFailureCounts,
+} from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
 import { HandlerFailures } from "./handler-failures.ts";
@@ -57,21 +63,22 @@ export interface AttachMode {
 export class AttachServer {
   readonly grants: Grants;
   readonly relay: MessageRelay;
-  readonly steps: StepRelay;
+  readonly steps: StepRunner;
   readonly streams: StreamRelay;
   readonly handlerFailures: HandlerFailures;
   /** Failures of the tasks of all processes since the node's start. */
   readonly taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
-  readonly #attachments: Attachments;
+  protected readonly attachments: Attachments;
   readonly #waiters: ProcessWaiters;
   readonly #inProgress = new CallGate();
   #isStopping = false;
 
   /** All other parts of `node` must exist. */
   constructor(
-    private readonly node: AttachNode,
+    protected readonly node: AttachNode,
     private readonly runtime: Runtime,
     readonly mode: AttachMode = { isOptional: false, addsPrefixes: false },
+    maxAttachments?: number,
   ) {
     const { logger, address, incarnation, leaseMs } = node.config;
     const attachments = new Attachments({
@@ -80,9 +87,10 @@ export class AttachServer {
       address,
       incarnation,
       leaseMs: node.election === null ? NO_STORE_LEASE_MS : leaseMs,
-      onEnd: (attachment, how) => this.grants.end(attachment, how),
+      maxAttachments,
+      onEnd: (attachment, how) => this.onEnded(attachment, how),
     });
-    this.#attachments = attachments;
+    this.attachments = attachments;
     this.grants = new Grants({ node, runtime, attachments });
     this.handlerFailures = new HandlerFailures(runtime.clock);
     this.#waiters = new ProcessWaiters(runtime.clock, this.grants);
@@ -130,14 +138,14 @@ export class AttachServer {
     if (this.#isStopping) throw stoppingError();
     const named = request.stateHandlers?.handlers ?? [];
     const stateHandlers = new ProcessStateHandlers(named);
-    const unserved = this.#unservedError(stateHandlers);
+    const unserved = this.unservedError(stateHandlers);
     if (unserved !== null && request.allowsUnserved !== true) throw unserved;
     for (const { prefix, version = 1 } of named) {
       const refusal = olderMemberError(prefix, version, this.node.members());
       if (refusal !== null) throw refusal;
     }
     const { address, name, lockName, sharding, limits, logger } = this.node.config;
-    const { id, leaseMs } = this.#attachments.add(request.process, stateHandlers);
+    const { id, leaseMs } = this.attachments.add(request.process, stateHandlers);
     if (unserved !== null) {
       const fields = { process: request.process, error: unserved.message };
       logger.warn("some actors or keyStates of an attached process are not served", fields);
@@ -169,7 +177,7 @@ export class AttachServer {
   }
 
   /** Why the node cannot serve all of these handlers now; null if it can. */
-  #unservedError(handlers: ProcessStateHandlers): HedgerowError | null {
+  protected unservedError(handlers: ProcessStateHandlers): HedgerowError | null {
     const existing = this.#statePrefixes;
     const missing = handlers.missingFrom(existing ?? []);
     if (missing.length === 0) return null;
@@ -182,7 +190,7 @@ export class AttachServer {
   renew(
     request: wire.RenewAttachmentRequest,
   ): MessageInitShape<typeof wire.RenewAttachmentResponseSchema> {
-    const attachment = this.#attachments.get(request.attachment);
+    const attachment = this.attachments.get(request.attachment);
     attachment.renew(request.sequence, request.roles);
     if (request.taskFailures !== undefined)
       attachment.countTaskFailures(request.taskFailures, this.taskFailures);
@@ -195,8 +203,13 @@ export class AttachServer {
       onStreamBroadcast: roles.handlesStreamBroadcast,
     });
     const response = this.grants.renew(attachment, request);
-    const unserved = this.#unservedError(attachment.stateHandlers);
+    const unserved = this.unservedError(attachment.stateHandlers);
     return unserved === null ? response : { ...response, unserved: unserved.message };
+  }
+
+  /** Called once for each attachment that has expired or detached. */
+  protected onEnded(attachment: Attachment, how: AttachmentEnd): void {
+    this.grants.end(attachment, how);
   }
 
   /** Await it before the response to a renewal. See `UserHandlers.spreading`. */
@@ -206,12 +219,12 @@ export class AttachServer {
 
   /** Whether the node needs no process, and has none. Reports then show a node without `--attach`. */
   get isUnused(): boolean {
-    return this.mode.isOptional && this.#attachments.all().next().done === true;
+    return this.mode.isOptional && this.attachments.all().next().done === true;
   }
 
   /** The responses of an attachment's stream, without heartbeats. They end when `signal` aborts. */
   watch(request: wire.WatchAttachmentRequest, signal: AbortSignal): AsyncIterable<OutboxResponse> {
-    const { outbox } = this.#attachments.get(request.attachment);
+    const { outbox } = this.attachments.get(request.attachment);
     const responses = outbox.openStream(request, signal);
     outbox.sendMembers(this.node.members().map(memberToWire));
     this.#waiters.wakeAll();
@@ -219,16 +232,16 @@ export class AttachServer {
   }
 
   finish({ attachment, results }: wire.FinishDeliveriesRequest): void {
-    this.#attachments.get(attachment).outbox.finish(results);
+    this.attachments.get(attachment).outbox.finish(results);
   }
 
   detach({ attachment, received }: wire.DetachRequest): void {
-    this.#attachments.detach(attachment, received);
+    this.attachments.detach(attachment, received);
   }
 
   /** Whether an attachment with this id is live. */
   isAttached(id: string): boolean {
-    return this.#attachments.has(id);
+    return this.attachments.has(id);
   }
 
   onLeaderChange(): void {
@@ -244,13 +257,13 @@ export class AttachServer {
 
   /** Names of the attached processes that have a handler for this state prefix. */
   processesWith(prefix: string): string[] {
-    const all = this.#attachments.all().toArray();
+    const all = this.attachments.all().toArray();
     return all.filter(({ stateHandlers }) => stateHandlers.has(prefix)).map((each) => each.process);
   }
 
   /** The attached processes, oldest first. */
   processes(): MessageInitShape<typeof wire.ProcessStatusSchema>[] {
-    return Array.from(this.#attachments.all(), (attachment) => {
+    return Array.from(this.attachments.all(), (attachment) => {
       const { leads, owns } = attachment.roles;
       const active = this.grants.isActive(attachment);
       return {
@@ -268,7 +281,7 @@ export class AttachServer {
   /** The roles and handlers of each attached process. */
   handlerSets(): HandlerSet[] {
     const now = this.runtime.clock.now();
-    return Array.from(this.#attachments.all(), (each) =>
+    return Array.from(this.attachments.all(), (each) =>
       attachedHandlers(each, now, this.#statePrefixes),
     );
   }
@@ -289,8 +302,8 @@ export class AttachServer {
 
   metrics(): Family[] {
     return attachMetrics({
-      roles: Array.from(this.#attachments.all(), ({ roles }) => roles),
-      expiredAttachments: this.#attachments.expired,
+      roles: Array.from(this.attachments.all(), ({ roles }) => roles),
+      expiredAttachments: this.attachments.expired,
       expiredGrants: this.grants.expired,
       handlerFailures: this.handlerFailures.counts,
     });
@@ -306,7 +319,7 @@ export class AttachServer {
   /** Ends all attachments, as the last step of the node's stop. */
   close(): void {
     this.#isStopping = true;
-    this.#attachments.close(stoppingError());
+    this.attachments.close(stoppingError());
   }
 }
 

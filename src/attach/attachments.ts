@@ -20,6 +20,8 @@ interface AttachmentsOptions {
   readonly address: string;
   readonly incarnation: number;
   readonly leaseMs: number;
+  /** Default: `MAX_ATTACHMENTS`. */
+  readonly maxAttachments?: number | undefined;
   /** Called once for each attachment that has expired or detached. */
   readonly onEnd: (attachment: Attachment, how: AttachmentEnd) => void;
 }
@@ -47,12 +49,13 @@ export class Attachments {
   /** Throws `too_large` for a long name, and `overloaded`. */
   add(process: string, stateHandlers = ProcessStateHandlers.NONE): Attachment {
     const { runtime, logger, address, incarnation, leaseMs } = this.options;
+    const { maxAttachments = MAX_ATTACHMENTS } = this.options;
     if (Buffer.byteLength(process) > MAX_PROCESS_BYTES) {
       const problem = `the name of the process has over ${MAX_PROCESS_BYTES} bytes`;
       throw new HedgerowError("too_large", `${problem}: give a shorter one`);
     }
-    if (this.#live.size >= MAX_ATTACHMENTS) {
-      const problem = `${MAX_ATTACHMENTS} processes are attached to this node already`;
+    if (this.#live.size >= maxAttachments) {
+      const problem = `${maxAttachments} processes are attached to this node already`;
       throw new HedgerowError("overloaded", `${problem}: attach once per process`);
     }
     const id = `${incarnation}.${runtime.random.id()}@${address}`;
@@ -77,6 +80,11 @@ export class Attachments {
     if (attachment !== undefined) this.#end(attachment, "detached", received);
   }
 
+  /** Ends the attachment, if it is live. Its process then attaches again, perhaps to another node. */
+  dismiss(attachment: Attachment): void {
+    if (this.#live.has(attachment.id)) this.#end(attachment, "detached");
+  }
+
   /** Ends all attachments, when the node has stopped. */
   close(reason: HedgerowError): void {
     for (const attachment of this.all()) attachment.close(reason);
@@ -87,9 +95,8 @@ export class Attachments {
     const attachment = this.#live.get(id);
     if (attachment !== undefined) return attachment;
     const { address } = this.options;
-    const [, node] = ID.exec(id) ?? [];
-    if (node === undefined)
-      throw usageError("the attachment is malformed: send the id from Attach");
+    const node = nodeOfAttachment(id);
+    if (node === null) throw usageError("the attachment is malformed: send the id from Attach");
     if (node === address) return undefined;
     const problem = `the process is attached to ${node}, but its call reached ${address}`;
     const fix = "attach to the address of one node, not of a load balancer or a Kubernetes Service";
@@ -118,6 +125,11 @@ export class Attachments {
       logger.warn("an attached process stopped renewing: see its log", { process });
     }
   }
+}
+
+/** The address of the node that has issued this id; null if the id is malformed. */
+export function nodeOfAttachment(id: string): string | null {
+  return ID.exec(id)?.[1] ?? null;
 }
 
 function attachmentEndedError(): HedgerowError {

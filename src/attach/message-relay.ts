@@ -28,9 +28,9 @@ const MIB = 1024 * 1024;
  * Limit of one kind of messages that a process has not finished, although their senders have left. Without it, a
  * handler that hangs would let further messages fill the node's memory.
  */
-const MAX_ABANDONED_BYTES = 64 * MIB;
+export const MAX_ABANDONED_BYTES = 64 * MIB;
 /** Milliseconds for which an attempt's failure waits for the renewal of a closing process, which it may have overtaken. */
-const CLOSING_MS = 100;
+export const CLOSING_MS = 100;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
 const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
@@ -374,7 +374,7 @@ function checkStepFits(
 }
 
 /** The `Rejected` of a process's result, or the error of its invalid code. */
-function thrownOf({ code, text }: Rejection): unknown {
+export function thrownOf({ code, text }: Rejection): unknown {
   try {
     return new Rejected(code, text);
   } catch (error) {

@@ -46,8 +46,14 @@ export interface DeliveryReply {
 export type DeliveryOutcome =
   | DeliveryReply
   | Extract<DeliveryResult["result"], { case: "refused" }>
-  /** `hasExited`: the handler has called `sys.exit()`. With asyncio the process then closes, just as in a planned stop. */
-  | { readonly case: "failure"; readonly value: string; readonly hasExited: boolean }
+  | {
+      readonly case: "failure";
+      readonly value: string;
+      /** The handler has called `sys.exit()`. With asyncio the process then closes, just as in a planned stop. */
+      readonly hasExited: boolean;
+      /** See `DeliveryResult.was_interrupted`. */
+      readonly wasInterrupted?: boolean | undefined;
+    }
   | { readonly case: "rejection"; readonly value: Rejection }
   | { readonly case: "undelivered" }
   | { readonly case: "lost" };
@@ -275,11 +281,12 @@ function bytesOf({ data, step, stream }: OutgoingMessage["fields"]): number {
   return data.length + (step?.state?.length ?? 0);
 }
 
-function outcomeOf({ result, rejection, change, hasExited }: DeliveryResult): DeliveryOutcome {
+function outcomeOf(given: DeliveryResult): DeliveryOutcome {
+  const { result, rejection, change, hasExited, wasInterrupted } = given;
   if (rejection !== undefined) return { case: "rejection", value: rejection };
   if (result.case === "refused") return result;
   if (result.case === "failure")
-    return { ...result, hasExited: hasExited ?? isOlderExit(result.value) };
+    return { ...result, hasExited: hasExited ?? isOlderExit(result.value), wasInterrupted };
   return { case: "reply", value: result.value ?? EMPTY, change };
 }
 

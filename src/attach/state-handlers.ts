@@ -15,6 +15,7 @@ export class ProcessStateHandlers {
   readonly #versions = new Map<string, number>();
   readonly #alarmLimits = new Map<string, number>();
   readonly #threadLimits = new Map<string, number>();
+  readonly #methods = new Map<string, ReadonlySet<string>>();
   readonly #namedAlarms = new Map<string, AlarmPolicies | undefined>();
 
   /** Throws `invalid_argument`. */
@@ -27,6 +28,7 @@ export class ProcessStateHandlers {
       maxConcurrentAlarms = 0,
       maxThreads = 0,
       namedAlarms,
+      methods,
     } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
@@ -39,6 +41,7 @@ export class ProcessStateHandlers {
         prefix,
         alarmPoliciesOf(`attach: ${name}.named_alarms`, namedAlarms?.handlers ?? []),
       );
+      if (methods !== undefined) this.#methods.set(prefix, new Set(methods.names));
       if (maxThreads > 0) this.#threadLimits.set(prefix, maxThreads);
       if (maxConcurrentAlarms > 0)
         this.#alarmLimits.set(prefix, Math.min(maxConcurrentAlarms, MAX_CONCURRENT_ALARMS));
@@ -68,6 +71,11 @@ export class ProcessStateHandlers {
   /** undefined: no limit. */
   maxThreads(prefix: string): number | undefined {
     return this.#threadLimits.get(prefix);
+  }
+
+  /** undefined if the handler names none. */
+  methods(prefix: string): ReadonlySet<string> | undefined {
+    return this.#methods.get(prefix);
   }
 
   namedAlarms(prefix: string): AlarmPolicies | undefined {

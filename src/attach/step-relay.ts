@@ -1,8 +1,10 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
 import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
+import type { StepChange, StepInputSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Grants } from "./grants.ts";
 import type { MessageRelay } from "./message-relay.ts";
 
@@ -19,12 +21,12 @@ export class StepRelay implements StepRunner {
     return this.grants.activeOwner?.stateHandlers.prefixes;
   }
 
-  get awaitsProcess(): boolean {
+  awaitsProcess(): boolean {
     return this.grants.activeOwner?.outbox.hasStream !== true;
   }
 
   versionOf(prefix: string): number | null {
-    if (this.awaitsProcess) return null;
+    if (this.awaitsProcess()) return null;
     return this.grants.activeOwner?.stateHandlers.versionOf(prefix) ?? null;
   }
 
@@ -50,28 +52,38 @@ export class StepRelay implements StepRunner {
   }
 
   async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {
-    const { prefix, state, data, alarmName, alarmAt, namedAlarmTimes, timeMs } = request;
-    const step = {
-      prefix,
-      isAlarm: data === null,
-      ...(request.isQueued === true && { isQueued: true }),
-      ...(timeMs !== undefined && { timeMs }),
-      ...(state !== null && { state }),
-      ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
-      ...(alarmName !== undefined && { alarmName }),
-      ...(namedAlarmTimes && {
-        namedAlarms: { times: Array.from(namedAlarmTimes, ([name, atMs]) => ({ name, atMs })) },
-      }),
-    };
-    const isAttempt = data === null || request.isQueued === true;
+    const { data, isQueued } = request;
     const { value: reply, change } = await this.relay.deliverStep(
       data ?? NO_MESSAGE,
       context,
-      step,
-      isAttempt,
+      stepInputOf(request),
+      data === null || isQueued === true,
     );
-    if (change !== undefined) return { ...change, namedAlarms: change.namedAlarms?.changes, reply };
-    const problem = "the attached process has replied to a step without a change";
-    throw new HedgerowError("handler_failed", `${problem}: give one, even if it is empty`);
+    return outcomeOfChange(reply, change);
   }
+}
+
+export function stepInputOf(
+  request: StepRequest,
+): MessageInitShape<typeof StepInputSchema> & { readonly prefix: string } {
+  const { prefix, state, data, alarmName, alarmAt, namedAlarmTimes, timeMs } = request;
+  return {
+    prefix,
+    isAlarm: data === null,
+    ...(request.isQueued === true && { isQueued: true }),
+    ...(timeMs !== undefined && { timeMs }),
+    ...(state !== null && { state }),
+    ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
+    ...(alarmName !== undefined && { alarmName }),
+    ...(namedAlarmTimes && {
+      namedAlarms: { times: Array.from(namedAlarmTimes, ([name, atMs]) => ({ name, atMs })) },
+    }),
+  };
+}
+
+/** Throws `handler_failed` if the process's result has no change. */
+export function outcomeOfChange(reply: Uint8Array, change: StepChange | undefined): StepOutcome {
+  if (change !== undefined) return { ...change, namedAlarms: change.namedAlarms?.changes, reply };
+  const problem = "the attached process has replied to a step without a change";
+  throw new HedgerowError("handler_failed", `${problem}: give one, even if it is empty`);
 }

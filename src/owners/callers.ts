@@ -125,6 +125,11 @@ export function alarmDepthOf({ callers }: CalledMessage): number {
   return callers.reduce((depth, { id }) => depth + (id.startsWith(ALARM_ID) ? 1 : 0), 0);
 }
 
+/** Like `alarmDepthOf`, for the text of `Delivery.callers`. */
+export function alarmDepthIn(callers: string): number {
+  return callers.split("&").filter((caller) => caller.startsWith(ALARM_ID)).length;
+}
+
 function callersWith({ message, sender }: RunningHandler, awaits: boolean): Caller[] {
   const earlier = sender.aborted ? [] : message.callers.slice(1 - MAX_CALLERS);
   return [...earlier, { key: shortKey(message.key), id: message.id, awaits }];

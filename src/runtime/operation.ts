@@ -8,7 +8,8 @@ import type { CallOptions, Clock, Timer } from "./runtime.ts";
  * disposing detaches everything.
  */
 export class Operation {
-  readonly deadline: number;
+  /** Only `restart` changes it. */
+  deadline: number;
   readonly timeoutMs: number;
   readonly #caller: AbortSignal | undefined;
   #controller: AbortController | null = null;
@@ -78,6 +79,15 @@ export class Operation {
       deadline - this.clock.now(),
       this.shutdown,
     );
+  }
+
+  /** Lets the whole timeout begin again, after `afterMs` milliseconds. Does nothing if the operation has ended. */
+  restart(afterMs: number): void {
+    if (this.#reason !== null || this.#disposed) return;
+    this.deadline = this.clock.now() + afterMs + this.timeoutMs;
+    this.#timer?.cancel();
+    if (this.#armed)
+      this.#timer = this.clock.schedule(this.remainingMs(), () => this.#end(this.#timedOut()));
   }
 
   /** Throws the reason if the operation has ended. */

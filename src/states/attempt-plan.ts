@@ -109,7 +109,9 @@ function planDueAlarm(
   const { name, before } = alarm;
   const { attempts = 0, unended = 0 } = before;
   const declared =
-    name === PLAIN_ALARM || runner.awaitsProcess ? undefined : runner.namedAlarms?.(prefix);
+    name === PLAIN_ALARM || runner.awaitsProcess?.(prefix)
+      ? undefined
+      : runner.namedAlarms?.(prefix);
   if (declared?.has(name) === false) return { kind: "undeclared", alarm };
 
   const policy = name === PLAIN_ALARM ? PLAIN_RETRIES : declared?.get(name);

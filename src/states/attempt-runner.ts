@@ -14,7 +14,7 @@ import { anySignal, onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Outages } from "./outages.ts";
 import type { StateVersions } from "./state-versions.ts";
-import { isRelayed, keyMovedError, unendedMessageOf } from "./step-errors.ts";
+import { isRelayed, keyMovedError, LoneCrashError, unendedMessageOf } from "./step-errors.ts";
 import { runInSpan, type TracedRunner } from "./step-spans.ts";
 
 /** For each kind of attempt: its handler's name in the log, and the advice for work that outlasts the timeout. */
@@ -40,6 +40,8 @@ export interface AdmittedAttempt {
   /** The number of the attempt, counted from 1. */
   readonly number: number;
   readonly timeoutMs: number;
+  /** Whether one more crash would stop the alarm or the call. */
+  readonly isDeciding: boolean;
   /**
    * The attempt's permit of the limit on concurrent handlers. Disposed when the handler ends, even after its timeout.
    */
@@ -53,9 +55,9 @@ export type AttemptEnd<Change> =
   | { readonly kind: "failed"; readonly error: string; readonly rejection?: HedgerowError }
   /**
    * "unended" means that no result came, as after a crash. "lost" means that this node lost the key during the
-   * attempt.
+   * attempt. `wasAlone`: the runner reports that the process ran nothing else when it crashed.
    */
-  | { readonly kind: "unended" | "lost"; readonly error: string }
+  | { readonly kind: "unended" | "lost"; readonly error: string; readonly wasAlone?: boolean }
   /** No handler has got the attempt, or a planned move, a stop or an outage of the database has ended it. */
   | { readonly kind: "uncounted"; readonly error: HedgerowError };
 
@@ -85,7 +87,7 @@ export class AttemptRunner {
    * has failed.
    */
   async run<Change>(
-    { turn, prefix, id, number, timeoutMs, slot }: AdmittedAttempt,
+    { turn, prefix, id, number, timeoutMs, isDeciding, slot }: AdmittedAttempt,
     requestOf: (now: number) => StepRequest,
     changeOf: (outcome: StepOutcome, now: number) => Change,
   ): Promise<EndedAttempt<Change>> {
@@ -106,17 +108,22 @@ export class AttemptRunner {
     const unfollow = onAbort(owned.signal, () => {
       if (turn.isHandedOver() || runner.isStopping?.(key)) operation.cancel(keyMovedError(key));
     });
+    const attempt = {
+      isDeciding,
+      waitingAlarmDepth: turn.waitingAlarmDepth,
+      restartTimeout: (afterMs: number) => operation.restart(afterMs),
+    };
     const work = turn.run({ signal, timeoutMs, attempt: number, from: self }, async (context) => {
       using _ = slot;
       if (id !== undefined) Object.assign(context, { id });
-      return await runInSpan(this.options, requestOf(wallMs()), context);
+      return await runInSpan(this.options, { ...requestOf(wallMs()), attempt }, context);
     });
     try {
       const outcome = await operation.race(work);
       operation.check();
       signal.throwIfAborted();
       const change = changeOf(outcome, wallMs());
-      versions.checkNewState(prefix, key, outcome.state);
+      versions.checkNewState(prefix, key, outcome);
       return { end: { kind: "returned", change } };
     } catch (thrown) {
       let end = attemptEndOf(thrown, turn, operation, this.kind);
@@ -148,8 +155,10 @@ function attemptEndOf(
 ): AttemptEnd<never> {
   const { key, heldForMs } = turn.owned;
   const code = operation.ended?.code;
-  if (isRelayed(thrown, "outcome_unknown"))
-    return { kind: "unended", error: unendedMessageOf(key, thrown.error.message) };
+  if (isRelayed(thrown, "outcome_unknown")) {
+    const error = unendedMessageOf(key, thrown.error.message);
+    return { kind: "unended", error, wasAlone: thrown.error instanceof LoneCrashError };
+  }
   if (isUncalled(thrown) || isRelayed(thrown, "moved", "stopped"))
     return { kind: "uncounted", error: thrown.error };
   if (turn.isHandedOver() || code === "moved" || code === "stopped")

@@ -22,7 +22,7 @@ const AFTER_CRASH_MS = 1_000;
  * A deciding attempt waits this many milliseconds for running steps to end, and then blocks new steps for as long
  * again. The time is shorter for messages, since their senders are waiting.
  */
-const WINDOW_MS = { alarms: 5_000, messages: 1_000 } as const;
+export const WINDOW_MS = { alarms: 5_000, messages: 1_000 } as const;
 
 /**
  * Runs deciding attempts alone on this node. A crash ends all steps of its process, so only an attempt that runs
@@ -38,6 +38,8 @@ export class DecidingAttempts {
   constructor(
     private readonly clock: Clock,
     private readonly shutdown: AbortSignal,
+    /** See `StepRunner.isolatesAttempts`. Other nodes then use the same process, so this node holds nothing back. */
+    private readonly isLeftToRunner = false,
   ) {
     this.alarms = new StepGate(clock, WINDOW_MS.alarms);
     this.messages = new StepGate(clock, WINDOW_MS.messages);
@@ -48,6 +50,7 @@ export class DecidingAttempts {
    * deciding attempt cannot run now.
    */
   admit(turn: OwnTurn, isDeciding: boolean): Promise<Disposable | null> | Disposable | undefined {
+    if (this.isLeftToRunner) return undefined;
     if (isDeciding) return this.tryAcquire();
     // Skip the gate if another attempt's handler waits for this key. If that is the deciding attempt, each would wait
     // for the other.
@@ -77,6 +80,7 @@ export class DecidingAttempts {
    * step still runs, opens the gates again, since blocking new steps would no longer make the attempt run alone.
    */
   isolate(): boolean {
+    if (this.isLeftToRunner) return false;
     if (this.alarms.isIdle && this.messages.isIdle) return true;
     this.alarms.open();
     this.messages.open();

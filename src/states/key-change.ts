@@ -1,7 +1,7 @@
 // Checks what goes into a step and what comes out. A step is one call of the user's handler for a key, and its
 // outcome says how the key's state and alarms change. Any program may be the handler, so nothing here trusts a
 // client.
-import type { AlarmChange, AlarmPolicies, StepOutcome } from "../api/step-runner.ts";
+import type { AlarmChange, AlarmPolicies, StepOutcome, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
@@ -42,6 +42,15 @@ export function keyChangeOf(
   const named = namedAlarmsAfter(outcome, stored.named?.value ?? null, now);
   const isSame = state === undefined && alarm === undefined && named === undefined;
   return isSame ? null : { state, alarm, named };
+}
+
+/** The named alarms of the handler that has given this outcome. */
+export function declaredAlarmsOf(
+  runner: StepRunner,
+  prefix: string,
+  { declared }: StepOutcome,
+): AlarmPolicies | undefined {
+  return declared === undefined ? runner.namedAlarms?.(prefix) : declared.namedAlarms;
 }
 
 const CANCELLATION: AlarmChange = { cancelAlarm: true };

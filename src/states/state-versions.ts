@@ -1,7 +1,7 @@
 // The user's program has one handler for all keys under a prefix such as `games/`. The handler declares a version for
 // the format of these keys' states, and each stored state records the version that wrote it.
 import type { MemberInfo } from "../api/members.ts";
-import type { StepRunner } from "../api/step-runner.ts";
+import type { StepOutcome, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
 import { newerStateError, VERSION_FIELD, versionOfFields } from "../portable/state-version.ts";
@@ -29,8 +29,8 @@ export class StateVersions {
   }
 
   /** Throws `handler_failed` if the handler has returned a state of another version than it declares. */
-  checkNewState(prefix: string, key: string, state: string | undefined): void {
-    const version = this.options.runner.versionOf?.(prefix) ?? null;
+  checkNewState(prefix: string, key: string, { state, declared }: StepOutcome): void {
+    const version = declared?.version ?? this.options.runner.versionOf?.(prefix) ?? null;
     if (state === undefined || version === null) return;
     const given = versionOfState(state);
     if (given === version) return;

@@ -40,6 +40,13 @@ export function crashError(failure: string, kind: keyof typeof CRASH_PROBLEMS): 
   return new HedgerowError("outcome_unknown", `${CRASH_PROBLEMS[kind]}: ${failure}`);
 }
 
+/** A `StepRunner` throws it if a deciding attempt was the only step of its process when that died. */
+export class LoneCrashError extends HedgerowError {
+  constructor(message: string) {
+    super("outcome_unknown", message);
+  }
+}
+
 /**
  * Returns the error text to store for a crashed attempt: `known` if it is from `crashError`, which names the cause,
  * and else a general text.

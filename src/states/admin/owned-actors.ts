@@ -109,7 +109,7 @@ export class OwnedActors {
   /** The names of the alarms that this node's service has handlers for. Needs no turn. Throws `unavailable`. */
   declaredAlarms({ key, prefix }: ActorCall): string[] {
     const { runner } = this.options;
-    if (runner.awaitsProcess) {
+    if (runner.awaitsProcess?.(prefix)) {
       const problem = `the owner of ${JSON.stringify(key)} waits for its process`;
       throw new HedgerowError("unavailable", `${problem}: try again`);
     }

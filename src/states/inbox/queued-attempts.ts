@@ -12,7 +12,7 @@ import { queuedShareOf } from "../alarm-slots.ts";
 import { type AttemptEnd, AttemptRunner, type EndedAttempt } from "../attempt-runner.ts";
 import type { DueAlarms } from "../due-alarms.ts";
 import { namedAlarmTimesOf } from "../key-alarms.ts";
-import { keyChangeOf, stateForStep } from "../key-change.ts";
+import { declaredAlarmsOf, keyChangeOf, stateForStep } from "../key-change.ts";
 import {
   directWriteError,
   keyMovedError,
@@ -154,10 +154,12 @@ export class QueuedAttempts {
   /** Returns null if this node's service is connected, and has a handler that accepts the version of the key's state. */
   #refusalOf(prefix: string, key: string, { state }: StoredKey): HedgerowError | null {
     const { runner, versions, self } = this.options;
-    if (runner.awaitsProcess)
+    if (runner.awaitsProcess?.(prefix))
       return new HedgerowError(
         "unavailable",
-        `no process is attached to ${self}: start its service`,
+        runner.isolatesAttempts
+          ? `no worker takes the steps of ${JSON.stringify(prefix)}: start its service`
+          : `no process is attached to ${self}: start its service`,
       );
     if (runner.versionOf?.(prefix) === null)
       return noStateHandlerError(self, prefix, runner.prefixes);
@@ -192,7 +194,7 @@ export class QueuedAttempts {
       deciding.shareAfterWindows(async () => {
         // Other steps are about to start beside this slow attempt, so record that it no longer runs alone. Skip that if
         // the service's process is gone: this attempt may have crashed it while running alone, which must count.
-        if (hasEnded || turn.owned.heldForMs === 0 || runner.awaitsProcess) return;
+        if (hasEnded || turn.owned.heldForMs === 0 || runner.awaitsProcess?.(prefix)) return;
         await this.#writeOrWarn(row, begunProgress(row.call, false));
       });
 
@@ -238,8 +240,17 @@ export class QueuedAttempts {
     slot: Disposable,
   ): Promise<EndedAttempt<KeyChange | null>> {
     const { id, key, message, attempts, unended } = row.call;
+    const number = attempts + unended + 1;
     return this.#runner.run(
-      { turn, prefix, slot, id, number: attempts + unended + 1, timeoutMs: CALL_TIMEOUT_MS },
+      {
+        turn,
+        prefix,
+        slot,
+        id,
+        number,
+        timeoutMs: CALL_TIMEOUT_MS,
+        isDeciding: isDeciding(row.call),
+      },
       (now) => ({
         prefix,
         state: stateForStep(key, stored),
@@ -250,7 +261,13 @@ export class QueuedAttempts {
         timeMs: Math.floor(now),
       }),
       (outcome, now) =>
-        keyChangeOf(key, stored, outcome, now, this.options.runner.namedAlarms?.(prefix)),
+        keyChangeOf(
+          key,
+          stored,
+          outcome,
+          now,
+          declaredAlarmsOf(this.options.runner, prefix, outcome),
+        ),
     );
   }
 
@@ -270,7 +287,11 @@ export class QueuedAttempts {
         throw end.error;
       case "unended":
         this.options.deciding.onUnended();
-        return await this.#fail(row, begun, end.error);
+        return await this.#fail(
+          row,
+          end.wasAlone ? begunProgress(row.call, true) : begun,
+          end.error,
+        );
       case "lost":
         // This node lost the key during the attempt, perhaps because another handler blocked the process. So count the
         // attempt as if it had not run alone, which keeps it from stopping the call as its third crash.

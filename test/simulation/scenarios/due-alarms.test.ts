@@ -100,10 +100,10 @@ test("a message waits for a due alarm while the node awaits a process, which may
   const story = new OrderStory();
   const { runner } = story.handlers;
   const { alarmTimeoutMs } = runner;
-  Object.assign(runner, { awaitsProcess: true, alarmTimeoutMs: () => null });
+  Object.assign(runner, { awaitsProcess: () => true, alarmTimeoutMs: () => null });
   const reply = story.start("move cancel");
   story.pass(500);
-  Object.assign(runner, { awaitsProcess: false, alarmTimeoutMs });
+  Object.assign(runner, { awaitsProcess: () => false, alarmTimeoutMs });
   story.value(reply);
   expect([story.attemptsBefore, story.game]).toEqual([[1], { moves: 1, rings: 1 }]);
 });

@@ -55,6 +55,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "unit/client/attach/slow/*",
     "process/{attach-grants,*handler*}",
   ),
+  inSource("workers", "process/workers"),
   inSource("claim-admin", "process/{revoke,revoked,operator-commands}"),
   inSource(
     "cli",

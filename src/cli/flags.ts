@@ -74,6 +74,10 @@ export const SERVE_FLAGS = {
       ...values.SWITCH,
       help: "let the service beside this node attach to it with a client library; the service then leads, owns keys and handles messages in the node's place",
     },
+    workers: {
+      ...values.SWITCH,
+      help: "run the actors of any process that attaches, also through a load balancer; the node keeps its keys, so services need no node beside them",
+    },
     sharder: {
       ...values.sharder,
       similarOption: "sharder",

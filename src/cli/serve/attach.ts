@@ -12,6 +12,10 @@ export async function loadAttachServer(
 ): Promise<NodeDependencies["createAttachServer"]> {
   if (!config.attach) return undefined;
   refuseExcludedFlags(config);
+  if (config.workers) {
+    const { WorkerServer } = await import("../../workers/worker-server.ts");
+    return (node, runtime) => new WorkerServer(node, runtime, mode);
+  }
   const { AttachServer } = await import("../../attach/attach-server.ts");
   return (node, runtime) => new AttachServer(node, runtime, mode);
 }
@@ -26,15 +30,17 @@ export async function awaitAttachedProcesses(
   await attachServer.release().catch(() => {}); // the node's stop reports failures
 }
 
-function refuseExcludedFlags({ onSend, onBroadcast, onKey, route, passive }: ServeConfig): void {
+function refuseExcludedFlags(config: ServeConfig): void {
+  const { onSend, onBroadcast, onKey, route, passive } = config;
+  const flag = config.workers ? "--workers" : "--attach";
   if (passive) {
     throw usageError(
-      "--attach excludes --passive, whose node neither leads nor owns: give only one",
+      `${flag} excludes --passive, whose node neither leads nor owns: give only one`,
     );
   }
   for (const [key, value] of Object.entries({ onSend, onBroadcast, onKey, route })) {
     if (value === null) continue;
-    const problem = `--attach excludes ${flagName(key)}, since the attached process does that work`;
+    const problem = `${flag} excludes ${flagName(key)}, since the attached process does that work`;
     throw usageError(`${problem}: give only one`);
   }
 }

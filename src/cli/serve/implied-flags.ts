@@ -3,7 +3,7 @@ import { DEFAULT_SHARDS } from "../../owners/sharding.ts";
 import type { ServeConfig } from "../flags.ts";
 
 type Flags = Pick<ServeConfig, "attach" | "shards" | "statePrefix"> &
-  Partial<Pick<ServeConfig, "onSend" | "onBroadcast" | "onKey" | "route" | "passive">>;
+  Partial<Pick<ServeConfig, "onSend" | "onBroadcast" | "onKey" | "route" | "passive" | "workers">>;
 
 interface Circumstances {
   /** Whether `dev` or `test-node` deletes the store at its end. */
@@ -25,6 +25,8 @@ export function impliedFlags(
   const { attach, shards, statePrefix, onSend, onBroadcast, onKey, route, passive } = flags;
   const hasPrefixes = statePrefix.length > 0;
   const attachMode = { isOptional: false, addsPrefixes: isStoreTemporary && !hasPrefixes };
+  if (flags.workers)
+    return { attach: true, shards: hasPrefixes ? shards : (shards ?? DEFAULT_SHARDS), attachMode };
   const excludesAttach = [onSend, onBroadcast, onKey, route, passive].some(Boolean);
   const isOpen = !attach && !isAttachSet && !excludesAttach && shards === null;
   if (isOpen && hasPrefixes) return { attach: true, shards, attachMode };
@@ -33,6 +35,6 @@ export function impliedFlags(
 }
 
 /** Whether the flags give each key an owner. */
-export function haveKeysOwners({ shards, statePrefix }: Flags): boolean {
-  return shards !== null || statePrefix.length > 0;
+export function haveKeysOwners({ shards, statePrefix, workers }: Flags): boolean {
+  return shards !== null || workers === true || statePrefix.length > 0;
 }

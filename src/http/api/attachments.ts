@@ -6,8 +6,9 @@ import { HedgerowError } from "../../errors.ts";
 import { HedgerowService, type WatchAttachmentRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
-import { type PeerRoute, serve } from "../../rpc/port.ts";
+import { type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import type { HomeForwarder } from "../../workers/home-forwarder.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 import { withHeartbeats } from "../feed/heartbeats.ts";
 
@@ -24,18 +25,20 @@ export function attachmentRoutes(node: HedgerowNode, parts: ClientParts): PeerRo
       await server.learnPrefixes(request, call);
       return server.attach(request);
     }),
-    serve(method.renewAttachment, async (request) => {
+    serve(method.renewAttachment, async (renewal, call) => {
+      const forwarded = forward(parts, renewal, { renewal }, call);
+      if (forwarded !== null) return (await forwarded).renewal ?? {};
       const server = serverOf(parts);
-      const response = server.renew(request);
+      const response = server.renew(renewal);
       await server.spreadingHandlers;
       return response;
     }),
-    serve(method.finishDeliveries, async (request) => {
-      serverOf(parts).finish(request);
+    serve(method.finishDeliveries, async (results, call) => {
+      await (forward(parts, results, { results }, call) ?? serverOf(parts).finish(results));
       return {};
     }),
-    serve(method.detach, async (request) => {
-      serverOf(parts).detach(request);
+    serve(method.detach, async (detach, call) => {
+      await (forward(parts, detach, { detach }, call) ?? serverOf(parts).detach(detach));
       return {};
     }),
     serve(method.lookUpSharder, async ({ key, count, forReading }) => {
@@ -57,6 +60,17 @@ export function watchAttachment(
     throwIfEnded(signal);
   }
   return withHeartbeats(clock, responses(), () => ({}), ATTACHMENT_HEARTBEAT_MS);
+}
+
+/** Passes a worker's call to its home. Returns null if this node must handle the call. */
+function forward(
+  { workers }: ClientParts,
+  { attachment }: { readonly attachment: string },
+  request: Parameters<HomeForwarder["forward"]>[1],
+  call: ServedCall,
+): ReturnType<HomeForwarder["forward"]> | null {
+  const home = workers?.forwarder.homeOf(attachment) ?? null;
+  return workers === null || home === null ? null : workers.forwarder.forward(home, request, call);
 }
 
 /** Throws `not_supported` without `--attach`. */

@@ -38,6 +38,7 @@ export function loneParts(clock: Clock): ClientParts {
     actors: missingPart("an actor"),
     alarms: null,
     attachServer: null,
+    workers: null,
     batchSizes: new BatchSizes(),
     clientMemory: memory,
     feeds: new FeedDirectory(lone),

@@ -28,6 +28,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["schedules"],
   ["spill"],
   ["attach"],
+  ["workers"],
   ["node"],
   ["http", "hedge-peers"],
   ["client"],

@@ -1,0 +1,203 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import type { AttachNode } from "../attach/attach-node.ts";
+import { type AttachMode, AttachServer } from "../attach/attach-server.ts";
+import type { Attachment } from "../attach/attachment.ts";
+import { MIN_CLOCK_RATE } from "../attach/grant-ledger.ts";
+import type { OutboxResponse } from "../attach/outbox.ts";
+import { HedgerowError, usageError } from "../errors.ts";
+import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
+import { DRAIN_MS } from "../messaging/service-bounds.ts";
+import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../rpc/port.ts";
+import { onAbort } from "../runtime/abort.ts";
+import type { Runtime } from "../runtime/runtime.ts";
+import { HomeCalls } from "./home-calls.ts";
+import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
+import type { Worker } from "./worker.ts";
+import { WorkerDirectory } from "./worker-directory.ts";
+import { signatureOf } from "./worker-group.ts";
+import { WorkerHome } from "./worker-home.ts";
+import { WorkerPlacement } from "./worker-placement.ts";
+import { WorkerSteps } from "./worker-steps.ts";
+
+/** Maximum attachments of a node with `--workers`. Each holds a stream, and renews about once a second. */
+export const MAX_WORKERS = 1_024;
+/** Maximum characters of the signature of a worker's handlers, which all nodes keep. */
+const MAX_SIGNATURE = 64 * 1024;
+/** A worker renews this many times within the time of its grant, so it keeps the grant although two renewals fail. */
+const RENEWALS_PER_GRANT = 4;
+/** Minimum `renew_after` in milliseconds. Hundreds of workers ask that often while the database is down. */
+const MIN_RENEW_AFTER_MS = 400;
+/** Milliseconds for which a stopping home waits for the results of handlers, after it has withdrawn their grant. */
+const LAST_RESULTS_MS = 1_500;
+
+export interface WorkerNode extends AttachNode {
+  readonly peers: Peers;
+}
+
+/**
+ * The node's side of `attach` with `--workers`. The node keeps its shards and its leadership, and each process only runs
+ * steps. `WorkerHome` has this node's workers, the `WorkerDirectory` those of all nodes, and `WorkerSteps` chooses among
+ * them. `HomeForwarder` passes on the calls of other nodes' workers.
+ */
+export class WorkerServer extends AttachServer {
+  override readonly steps: WorkerSteps;
+  readonly home: WorkerHome;
+  readonly homes: HomeCalls;
+  readonly directory: WorkerDirectory;
+  readonly forwarder: HomeForwarder;
+  readonly placement: WorkerPlacement;
+  readonly routes: readonly PeerRoute[];
+  readonly streamRoutes: readonly StreamRoute[];
+
+  /** Throws `not_supported` if keys have no owners. */
+  constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
+    super(node, runtime, mode, MAX_WORKERS);
+    const { peers, owners } = node;
+    const { address: self, incarnation, leaseMs, sharding } = node.config;
+    const shared = { runtime, clock: runtime.clock, peers, self, leaseMs };
+    const members = () => node.members();
+    const home = new WorkerHome({
+      runtime,
+      shards: sharding?.shards ?? 0,
+      handlerFailures: this.handlerFailures,
+      isInReach: (address) => directory.reached(address) !== undefined,
+    });
+    const directory: WorkerDirectory = new WorkerDirectory({
+      ...shared,
+      incarnation,
+      members,
+      ownGroups: () => home.groups(),
+      onOwnerLost: (address) => home.cancelStepsOf(address),
+    });
+    directory.observe(() => home.admitWaiters());
+    this.home = home;
+    this.directory = directory;
+    this.homes = new HomeCalls({ ...shared, directory, home });
+    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes });
+    this.forwarder = new HomeForwarder({ ...shared, directory, members });
+    this.placement = new WorkerPlacement({ self, owners, directory });
+    this.routes = [
+      directory.route,
+      ...home.routes,
+      serve(WorkerService.method.forwardWorkerCall, async ({ renewal, results, detach }) => {
+        if (results !== undefined) this.finish(results);
+        if (detach !== undefined) this.detach(detach);
+        return renewal === undefined ? {} : { renewal: this.renew(renewal) };
+      }),
+    ];
+    this.streamRoutes = [
+      serveStream(WORKER_STREAM, ({ watch }, _, { signal }) => {
+        if (watch === undefined) throw usageError("a worker's stream has no request: give one");
+        return encodeResponses(this.#watchHere(watch, signal));
+      }),
+    ];
+  }
+
+  memberJoined(address: string): void {
+    this.directory.refresh(address);
+  }
+
+  override attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
+    const handlers = request.stateHandlers?.handlers ?? [];
+    if (signatureOf(handlers).length > MAX_SIGNATURE) {
+      const problem = "attach: the names of the process's actors, methods and alarms are too long";
+      throw new HedgerowError("too_large", `${problem}: divide the actors among several services`);
+    }
+    const response = super.attach(request);
+    this.home.add(this.attachments.get(response.attachment ?? ""), handlers);
+    return { ...response, isWorker: true };
+  }
+
+  override renew(
+    request: wire.RenewAttachmentRequest,
+  ): MessageInitShape<typeof wire.RenewAttachmentResponseSchema> {
+    const attachment = this.attachments.get(request.attachment);
+    const worker = this.home.workerOf(attachment) as Worker;
+    const { takesSteps } = worker;
+    attachment.renew(request.sequence, { ...attachment.roles, owns: request.roles?.owns === true });
+    if (request.taskFailures !== undefined)
+      attachment.countTaskFailures(request.taskFailures, this.taskFailures);
+    // This node may own the key of a running step, so no grant outlasts its session.
+    const { sessionHeldForMs } = this.node.owners.shardHolder;
+    const forMs = Math.floor(Math.min(MIN_CLOCK_RATE * attachment.leaseMs, sessionHeldForMs));
+    const shardTokens = worker.renew(request, forMs);
+    if (worker.takesSteps !== takesSteps) this.directory.publishSoon();
+    const minMs = Math.min(MIN_RENEW_AFTER_MS, attachment.leaseMs / 10);
+    const unserved = this.unservedError(attachment.stateHandlers);
+    return {
+      held: { leaderToken: "", shardTokens },
+      shardsLease: durationFromMs(Math.max(0, forMs)),
+      leaderLease: durationFromMs(0),
+      renewAfter: durationFromMs(Math.floor(Math.max(minMs, forMs / RENEWALS_PER_GRANT))),
+      leader: this.node.leader ?? "",
+      ...(unserved !== null && { unserved: unserved.message }),
+    };
+  }
+
+  override watch(
+    request: wire.WatchAttachmentRequest,
+    signal: AbortSignal,
+  ): AsyncIterable<OutboxResponse> {
+    const home = this.forwarder.homeOf(request.attachment);
+    if (home === null) return this.#watchHere(request, signal);
+    return this.forwarder.watch(home, request, signal);
+  }
+
+  /** A stopping node also passes on the calls of other nodes' workers. */
+  override isAttached(id: string): boolean {
+    const home = this.forwarder.homeOf(id);
+    return home === null ? super.isAttached(id) : this.directory.reached(home) !== undefined;
+  }
+
+  override processes(): MessageInitShape<typeof wire.ProcessStatusSchema>[] {
+    return Array.from(this.home.all(), ({ attachment, takesSteps }) => ({
+      name: attachment.process,
+      active: takesSteps ? ["keys"] : [],
+      standby: [],
+    }));
+  }
+
+  /** Sends each worker to another node as soon as its steps have ended. */
+  override async release(): Promise<void> {
+    const released = super.release();
+    const dismissals = Array.from(this.home.all(), (worker) => this.#dismiss(worker));
+    this.directory.publishSoon();
+    await Promise.all([released, ...dismissals]);
+  }
+
+  override close(): void {
+    this.directory.stop();
+    for (const worker of this.home.all()) worker.phase = "withdrawn";
+    this.attachments.close(homeLostError());
+    super.close();
+  }
+
+  protected override onEnded(attachment: Attachment): void {
+    this.home.remove(attachment);
+    this.directory.publishSoon();
+  }
+
+  #watchHere(
+    request: wire.WatchAttachmentRequest,
+    signal: AbortSignal,
+  ): AsyncIterable<OutboxResponse> {
+    const responses = super.watch(request, signal);
+    this.directory.publishSoon();
+    onAbort(signal, () => this.directory.publishSoon());
+    return responses;
+  }
+
+  async #dismiss(worker: Worker): Promise<void> {
+    const { attachment, open } = worker;
+    const isIdle = () => open.steps === 0;
+    worker.phase = "draining";
+    if (!(await worker.until(isIdle, DRAIN_MS))) {
+      worker.phase = "withdrawn";
+      attachment.requestRenewal();
+      await worker.until(isIdle, LAST_RESULTS_MS);
+    }
+    this.attachments.dismiss(attachment);
+  }
+}

@@ -1,0 +1,167 @@
+import type { Attachment } from "../attach/attachment.ts";
+import { stopsInOrder } from "../attach/crash-history.ts";
+import { failureText, type HandlerFailures } from "../attach/handler-failures.ts";
+import { CLOSING_MS, MAX_ABANDONED_BYTES } from "../attach/message-relay.ts";
+import type { DeliveryOutcome } from "../attach/outbox.ts";
+import { ConditionVariable } from "../concurrency/condition-variable.ts";
+import { DeliveryKind, type RenewAttachmentRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { StepCall, StepResult } from "./step-call.ts";
+import { WorkerGrant } from "./worker-grant.ts";
+import { WorkerSlots } from "./worker-slots.ts";
+
+export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
+/** Maximum milliseconds for which the failure of an interrupted handler waits for the renewal that shows the cause. */
+const INTERRUPTED_MS = 1_000;
+
+interface WorkerOptions {
+  readonly clock: Clock;
+  readonly id: number;
+  readonly attachment: Attachment;
+  /** The number of the shard of its grant, which no key has. */
+  readonly shard: number;
+  readonly handlerFailures: HandlerFailures;
+}
+
+type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
+
+/** One worker at its home. Delivers steps under its grant, and finds out how each has ended. */
+export class Worker {
+  readonly id: number;
+  readonly attachment: Attachment;
+  readonly grant: WorkerGrant;
+  readonly slots: WorkerSlots;
+  /** "draining": the home stops, and gives it no new step. "withdrawn": its grant ends, too. */
+  phase: "serving" | "draining" | "withdrawn" = "serving";
+  /** The numbers of its steps without a result, and of the attempts among them. */
+  readonly open = { steps: 0, attempts: 0 };
+  /** The number of steps that had no result when the attachment ended; null while it is live. */
+  #openAtEnd: number | null = null;
+  readonly #changed: ConditionVariable;
+
+  constructor(private readonly options: WorkerOptions) {
+    this.id = options.id;
+    this.attachment = options.attachment;
+    this.grant = new WorkerGrant(options.clock, options.shard);
+    this.slots = new WorkerSlots(options.attachment.stateHandlers);
+    this.#changed = new ConditionVariable(options.clock);
+  }
+
+  get takesSteps(): boolean {
+    const { outbox, seemsDead } = this.attachment;
+    const isServing = this.phase === "serving" && this.#openAtEnd === null;
+    return isServing && outbox.hasStream && !seemsDead && this.grant.token !== null;
+  }
+
+  /** Applies a renewal. The home can grant up to `forMs` milliseconds. Returns the tokens of the response, by shard. */
+  renew(request: RenewAttachmentRequest, forMs: number): Readonly<Record<number, string>> {
+    const isWanted = this.phase !== "withdrawn" && this.attachment.roles.owns;
+    const tokens = this.grant.renew(request, isWanted ? forMs : 0);
+    this.#changed.wakeAll();
+    return tokens;
+  }
+
+  /** Called when the attachment has ended, before its steps learn of that. */
+  onEnded(): void {
+    this.#openAtEnd = this.open.steps;
+    this.#changed.wakeAll();
+  }
+
+  /** Waits up to `ms` milliseconds for a condition on the worker's steps or renewals. Returns whether it holds. */
+  async until(holds: () => boolean, ms: number, signal?: AbortSignal): Promise<boolean> {
+    const { clock } = this.options;
+    const deadline = clock.now() + ms;
+    while (!holds()) {
+      if (this.#openAtEnd !== null || signal?.aborted || clock.now() >= deadline) return false;
+      await this.#changed.wait(deadline - clock.now(), signal);
+    }
+    return true;
+  }
+
+  /**
+   * Delivers a step. Resolves when its handler has ended, or the attachment has. `isAlone`: the worker has just shown
+   * that it lives, and runs no other step.
+   */
+  async run(call: StepCall, signal: AbortSignal, isAlone = false): Promise<StepResult> {
+    const { outbox } = this.attachment;
+    const { token, shard } = this.grant;
+    const isFull = outbox.abandonedBytes(DeliveryKind.KEY) >= MAX_ABANDONED_BYTES;
+    if (token === null || !this.takesSteps || isFull) return SKIPPED;
+    const { key, data, id, attempt, from, callers, traceparent, tracestate, ownerToken, step } =
+      call;
+    const fields = {
+      kind: DeliveryKind.KEY,
+      key,
+      data,
+      id,
+      attempt,
+      from,
+      callers,
+      traceparent,
+      tracestate,
+      ownerToken,
+      step,
+      shard,
+    };
+    const deadline = this.options.clock.now() + call.timeoutMs;
+    const attempts = call.asAttempt === undefined ? 0 : 1;
+    this.open.steps++;
+    this.open.attempts += attempts;
+    const outcome = await outbox.deliver(
+      { fields, deadline, signal, outlivesSender: false },
+      token,
+    );
+    const wasAlone = isAlone && (this.#openAtEnd ?? this.open.steps) === 1;
+    this.open.steps--;
+    this.open.attempts -= attempts;
+    this.#changed.wakeAll();
+
+    const crash = wasAlone ? RunStepEnd.CRASHED_ALONE : RunStepEnd.CRASHED;
+    switch (outcome.case) {
+      case "reply":
+        return { reply: outcome.value, ...(outcome.change && { change: outcome.change }) };
+      case "rejection":
+        return { end: RunStepEnd.REJECTED, rejection: outcome.value };
+      case "undelivered":
+      case "refused":
+        return SKIPPED;
+      case "lost":
+        if (this.phase !== "serving")
+          return { end: RunStepEnd.INTERRUPTED, mayRunMs: this.grant.openForMs };
+        return { end: stopsInOrder(this.attachment) ? RunStepEnd.INTERRUPTED : crash };
+      case "failure":
+        return await this.#resultOfFailure(call, outcome, { token, crash, signal });
+    }
+  }
+
+  async #resultOfFailure(
+    { key, step, asAttempt }: StepCall,
+    { value, hasExited, wasInterrupted }: Failure,
+    { token, crash, signal }: { token: string; crash: RunStepEnd; signal: AbortSignal },
+  ): Promise<StepResult> {
+    const { attachment, grant } = this;
+    const isAttempt = asAttempt !== undefined;
+    const failure = failureText(value);
+    const hasLapsed = () => grant.token !== token;
+    // A failure may overtake the renewal in which its worker drops its role or its grant. Older clients give no hint.
+    if (!hasExited && !signal.aborted && wasInterrupted !== false)
+      await this.until(hasLapsed, wasInterrupted ? INTERRUPTED_MS : CLOSING_MS);
+
+    let end = RunStepEnd.FAILED;
+    const isClosing = isAttempt ? stopsInOrder(attachment) : !attachment.roles.owns;
+    if (isAttempt && hasExited) end = crash;
+    else if (this.phase === "withdrawn" || isClosing) return { end: RunStepEnd.INTERRUPTED };
+    // The end of `asyncio.run` cancels the renewals too, so the process detaches with its role.
+    else if (isAttempt && attachment.detachedAt !== null) end = crash;
+    else if (hasLapsed() && !hasExited) return { end: RunStepEnd.LAPSED, failure };
+
+    // A handler that obeys its signal reports a failure, too.
+    if (!signal.aborted) {
+      const alarm = step.isAlarm === true ? (step.alarmName ?? "") : undefined;
+      const known = { kind: "key", process: attachment.process, key, isStep: true, alarm } as const;
+      this.options.handlerFailures.add({ ...known, error: failure });
+    }
+    return { end, failure };
+  }
+}

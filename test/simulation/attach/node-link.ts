@@ -5,20 +5,18 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from "@bufbuild/protobuf";
-import type { AttachServer } from "../../../src/attach/attach-server.ts";
 import type { AttachmentCalls } from "../../../src/client/attach/attachment-calls.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import * as wire from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { withHeartbeats } from "../../../src/http/feed/heartbeats.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
+import { type Connect, connectTo, type Endpoint } from "./node-endpoint.ts";
 
 const { method } = wire.HedgerowService;
-const HEARTBEAT_MS = 1_000;
 
 /** The faults of one direction. */
 export interface LinkFaults {
@@ -32,10 +30,7 @@ export const NO_LINK_FAULTS: LinkFaults = { minDelayMs: 0.05, maxDelayMs: 1, los
 
 type StreamItem = wire.WatchAttachmentResponse | HedgerowError;
 
-/** The nodes that have started. They serve their processes until their own end, also while they stop. */
-const listening = new WeakSet<Core>();
-
-/** Carries the calls of one process to its node. Calls overtake each other; the responses of a stream do not. */
+/** Carries the calls of one process to its node or balancer. Calls overtake each other; the responses of a stream do not. */
 export class NodeLink implements AttachmentCalls {
   requests = NO_LINK_FAULTS;
   responses = NO_LINK_FAULTS;
@@ -50,18 +45,21 @@ export class NodeLink implements AttachmentCalls {
   #stalledUntil = 0;
   /** The newest stream. `leave` tells the node of its end. */
   #stream: { receive(item: StreamItem): void; leave(): void } | null = null;
+  readonly #connect: Connect;
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    private readonly node: SimulatedNode,
+    target: SimulatedNode | Connect,
     private readonly process: { readonly name: string; readonly machine: Machine },
     private readonly prng: Prng,
-  ) {}
+  ) {
+    this.#connect = typeof target === "function" ? target : connectTo(target);
+  }
 
-  readonly attach = this.#unary(method.attach, (server, request) => server.attach(request));
+  readonly attach = this.#unary(method.attach);
 
   readonly renewAttachment: AttachmentCalls["renewAttachment"] = async (request, options) => {
-    const renew = this.#unary(method.renewAttachment, (server, sent) => server.renew(sent));
+    const renew = this.#unary(method.renewAttachment);
     const responded = renew(request, options);
     this.onRenewing();
     const response = await responded;
@@ -69,26 +67,25 @@ export class NodeLink implements AttachmentCalls {
     return response;
   };
 
-  readonly finishDeliveries = this.#unary(method.finishDeliveries, (server, request) => {
-    server.finish(request);
-    return {};
-  });
+  readonly finishDeliveries = this.#unary(method.finishDeliveries);
 
-  readonly detach = this.#unary(method.detach, (server, request) => {
-    server.detach(request);
-    return {};
-  });
+  readonly detach = this.#unary(method.detach);
 
   /** One attempt of any call. The node may serve it after the caller has given up. */
-  async call<T>(what: string, serve: (core: Core) => T | Promise<T>, options: CallOptions) {
+  call<T>(what: string, serve: (core: Core) => T | Promise<T>, options: CallOptions): Promise<T> {
+    return this.#call(what, ({ core }) => serve(core), options);
+  }
+
+  async #call<T>(what: string, serve: (to: Endpoint) => T | Promise<T>, options: CallOptions) {
     using operation = new Operation(this.process.machine, what, options, Infinity);
     operation.check();
-    const { core, machine } = this.#connect();
+    const endpoint = this.#connect(what);
+    const { machine } = endpoint;
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const respond = (settle: () => void) =>
       this.#send(`${what} response`, this.responses, machine, this.process.machine, settle);
     this.#send(what, this.requests, this.process.machine, machine, () => {
-      (async () => serve(core))().then(
+      (async () => serve(endpoint))().then(
         (response) => respond(() => resolve(response)),
         (error: unknown) => respond(() => reject(HedgerowError.from(error))),
       );
@@ -99,7 +96,8 @@ export class NodeLink implements AttachmentCalls {
   async *watchAttachment(
     ...[request, { idleMs, signal }]: Parameters<AttachmentCalls["watchAttachment"]>
   ): AsyncGenerator<wire.WatchAttachmentResponse> {
-    const { core, machine } = this.#connect();
+    const endpoint = this.#connect("WatchAttachment");
+    const { machine } = endpoint;
     const own = this.process.machine;
     const inbox: StreamItem[] = [];
     let arrived = Promise.withResolvers<void>();
@@ -112,7 +110,7 @@ export class NodeLink implements AttachmentCalls {
       this.#send("end of stream", this.requests, own, machine, () => left.abort());
     this.#stream = { receive, leave };
     this.#send("WatchAttachment", this.requests, own, machine, () => {
-      const responses = streamOf(core, machine, request, left.signal);
+      const responses = streamOf(endpoint, request, left.signal);
       void this.#carry(responses, machine, receive);
     });
     try {
@@ -146,21 +144,17 @@ export class NodeLink implements AttachmentCalls {
   }
 
   #unary<Input extends DescMessage, Output extends DescMessage>(
-    { name, input, output }: DescMethodUnary<Input, Output>,
-    serve: (server: AttachServer, request: MessageShape<Input>) => MessageInitShape<Output>,
+    called: DescMethodUnary<Input, Output>,
   ) {
-    return (init: MessageInitShape<Input>, options: CallOptions) => {
-      const request = create(input, init);
-      return this.call(name, (core) => create(output, serve(serverOf(core), request)), options);
+    return async (
+      init: MessageInitShape<Input>,
+      options: CallOptions & { readonly timeoutMs: number },
+    ): Promise<MessageShape<Output>> => {
+      const request = create(called.input, init);
+      const serve = (to: Endpoint) => to.serve(called, request, options.timeoutMs);
+      const response = await this.#call(called.name, serve, options);
+      return create(called.output, response as MessageInitShape<Output>);
     };
-  }
-
-  /** The node's current process. Throws `unavailable` if that does not listen. */
-  #connect(): Pick<SimulatedNode, "core" | "machine"> {
-    const { core, machine } = this.node;
-    if (core.running) listening.add(core);
-    if (machine.alive && listening.has(core)) return { core, machine };
-    throw new HedgerowError("unavailable", "the connection is refused");
   }
 
   #send(what: string, faults: LinkFaults, from: Machine, to: Machine, receive: () => void): void {
@@ -200,23 +194,16 @@ export class NodeLink implements AttachmentCalls {
   }
 }
 
-function serverOf({ attachServer }: Core): AttachServer {
-  if (attachServer === null) throw new Error("the node runs without --attach");
-  return attachServer;
-}
-
 /** The node's side of a stream: its responses and heartbeats, then its error. */
 async function* streamOf(
-  core: Core,
-  machine: Machine,
+  endpoint: Endpoint,
   init: MessageInitShape<typeof wire.WatchAttachmentRequestSchema>,
   signal: AbortSignal,
 ): AsyncGenerator<StreamItem> {
   try {
-    const news = serverOf(core).watch(create(wire.WatchAttachmentRequestSchema, init), signal);
-    for await (const response of withHeartbeats(machine, news, () => ({}), HEARTBEAT_MS)) {
-      yield create(wire.WatchAttachmentResponseSchema, response);
-    }
+    const request = create(wire.WatchAttachmentRequestSchema, init);
+    for await (const response of endpoint.watch(request, signal))
+      yield create(wire.WatchAttachmentResponseSchema, response as wire.WatchAttachmentResponse);
   } catch (error) {
     yield HedgerowError.from(error);
   }

@@ -2,9 +2,10 @@ import { AttachServer } from "../../../src/attach/attach-server.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { FAST_PROFILE } from "../../../src/members/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
-import { Core } from "../../../src/node/core.ts";
+import { Core, type NodeDependencies } from "../../../src/node/core.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
+import { WorkerServer } from "../../../src/workers/worker-server.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { Machine, MAX_DRIFT } from "./machine.ts";
@@ -51,6 +52,8 @@ export interface ClusterOptions {
   readonly clock?: ((clock: Clock) => Clock) | undefined;
   /** Whether a node runs with `--attach`. Default: none does. */
   readonly attach?: ((address: string) => boolean) | undefined;
+  /** Whether a node runs with `--workers`. It is asked at each start. Default: none does. */
+  readonly workers?: ((address: string) => boolean) | undefined;
   /** Additional configuration of a node. */
   readonly configure?: (address: string) => Partial<NodeConfig>;
 }
@@ -198,9 +201,7 @@ export class SimulatedCluster {
       runtime: { clock: clock(machine), random: this.prng.fork() },
       store: this.options.stored === false ? null : link.store(),
       peers: this.network.peersOf(address, machine),
-      createAttachServer: this.options.attach?.(address)
-        ? (node, runtime) => new AttachServer(node, runtime)
-        : undefined,
+      createAttachServer: this.#attachServerAt(address),
     });
     this.network.listen(address, machine, core.routes, core.streamRoutes);
     // Nodes start at different moments.
@@ -215,6 +216,12 @@ export class SimulatedCluster {
       });
     });
     return booted;
+  }
+
+  #attachServerAt(address: string): NodeDependencies["createAttachServer"] {
+    const { workers, attach } = this.options;
+    if (workers?.(address)) return (node, runtime) => new WorkerServer(node, runtime);
+    return attach?.(address) ? (node, runtime) => new AttachServer(node, runtime) : undefined;
   }
 
   #config(address: string, incarnation: number): NodeConfig {

@@ -18,6 +18,8 @@ export class Machine implements Clock {
   #paused = false;
   #arrivals: (() => void)[] = [];
   #dueTimers: (() => void)[] = [];
+  /** Called at the end of the process. */
+  readonly onKilled = new Set<() => void>();
 
   /** `rate`: milliseconds of its clock per simulated millisecond. `wallOffMs`: error of its wall clock. */
   constructor(
@@ -84,6 +86,8 @@ export class Machine implements Clock {
 
   kill(): void {
     this.alive = false;
+    for (const notify of this.onKilled) notify();
+    this.onKilled.clear();
   }
 
   /** Returns a machine for the next process, with the same clocks. */

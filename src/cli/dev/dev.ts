@@ -2,6 +2,7 @@ import { rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { usageError } from "../../errors.ts";
 import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill-capacity.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { command } from "../command.ts";
@@ -57,6 +58,10 @@ export default command({
         ...SERVE_FLAGS.attach,
         help: "let services attach to the nodes, and lead, own keys and handle messages in their place; on the temporary database, services can attach without --attach, --shards and --state-prefix",
       },
+      workers: {
+        ...SERVE_FLAGS.workers,
+        help: "run actors in any process that attaches to any node, as on shared nodes; on the temporary database, attaching adds its prefixes unless you give --state-prefix",
+      },
       spillMemory: {
         ...SERVE_FLAGS.spillMemory,
         help: "memory that each node gives to spill stores; default: an equal share of half of the free memory",
@@ -70,6 +75,8 @@ export default command({
   },
   async run(context, config) {
     // Checks everything before there is anything to clean up.
+    if (config.workers && config.store === NO_STORE)
+      throw usageError("--workers needs a database for its actors: leave out --store none");
     const planned = planNodes(config.nodes, config);
     checkPortsFree(planned);
     const temporary = config.store === null ? await mkdtemp(join(tmpdir(), "hedgerow-dev-")) : null;
@@ -109,6 +116,7 @@ export default command({
         view: devView(context.stdout, config.json, context.environment),
         leaderless: store === NO_STORE,
         attach: attach && !attachMode.isOptional,
+        workers: config.workers,
         ownsStore: isStoreTemporary,
         removesOld: config.keepVersions !== null || config.keepAge !== null,
       }).run();

@@ -22,6 +22,7 @@ type SharedByNodes = Pick<
 > &
   Readonly<Record<"peerPort" | "lease" | "spillMemory" | "spillDisk", number>> & {
     readonly isStoreTemporary?: boolean;
+    readonly workers?: boolean;
     readonly inbox?: readonly string[];
   };
 
@@ -93,6 +94,7 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...(shared.inbox ?? []).map((item) => `--inbox=${item}`),
     ...(findAdapter(shared.store)?.inboxStatement ? ["--queue-functions"] : []),
     ...(shared.attach ? ["--attach"] : []),
+    ...(shared.workers ? ["--workers"] : []),
     ...(shared.isStoreTemporary ? ["--temporary-store"] : []),
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],
     ...["--log-level", "warn", "--log-format", "pretty"],

@@ -22,6 +22,8 @@ interface SessionOptions {
   readonly leaderless: boolean;
   /** Whether each node expects an attached process, as with `--attach`. */
   readonly attach: boolean;
+  /** Whether the attached processes are workers. */
+  readonly workers: boolean;
   readonly removesOld: boolean;
   /** Whether only this cluster uses the database. Then `dev` may write a key to check the database. */
   readonly ownsStore: boolean;

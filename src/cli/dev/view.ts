@@ -170,17 +170,17 @@ function cells({ node, role, pid, state, members, http }: NodeRow): string[] {
 /** Text for the user when all nodes are ready. */
 export function introduction(
   nodes: readonly PlannedNode[],
-  cluster: { readonly leaderless: boolean; readonly attach: boolean },
+  cluster: { readonly leaderless: boolean; readonly attach: boolean; readonly workers?: boolean },
 ): string {
-  const { leaderless, attach } = cluster;
+  const { leaderless, attach, workers = false } = cluster;
   const grpc = nodes.flatMap(({ grpcPort }) => grpcPort ?? []);
   const http = nodes.map(({ httpPort }) => httpPort);
   return [
     `${nodes.length} ${nodes.length === 1 ? "node is" : "nodes are"} up: ${nodes.map(httpUrl).join(" ")}`,
     ...(grpc.length === 0 ? [] : [`gRPC: ${grpc.map((port) => `${DEV_HOST}:${port}`).join(" ")}`]),
-    ...(attach ? attachAdvice(nodes) : []),
-    attach ? "Then try, in another terminal:" : "Try, in another terminal:",
-    ...examples(http, leaderless).map((line) => `  ${line}`),
+    ...(workers ? workerAdvice(nodes) : attach ? attachAdvice(nodes) : []),
+    attach || workers ? "Then try, in another terminal:" : "Try, in another terminal:",
+    ...(workers ? workerExamples(nodes) : examples(http, leaderless)).map((line) => `  ${line}`),
     "Ctrl-C stops all.",
     "",
   ].join("\n");
@@ -191,6 +191,18 @@ function attachAdvice(nodes: readonly PlannedNode[]): string[] {
     "Start your service once for each node, and attach it to that node's address:",
     ...nodes.map((node) => `  attach("${httpUrl(node)}")`),
   ];
+}
+
+function workerAdvice(nodes: readonly PlannedNode[]): string[] {
+  return [
+    "Start any number of processes with actors, and attach each to any node:",
+    ...nodes.slice(0, 1).map((node) => `  attach("${httpUrl(node)}")`),
+  ];
+}
+
+/** The usual examples would fail, since workers get no messages to the leader. */
+function workerExamples(nodes: readonly PlannedNode[]): string[] {
+  return nodes.slice(0, 1).map((node) => `hedgerow status --server ${httpUrl(node)}`);
 }
 
 /** Requests of the examples. Only the last one works without a leader. */

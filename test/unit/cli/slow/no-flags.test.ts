@@ -5,7 +5,7 @@ import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../../kit/cli/serve-kit.ts";
 import { until } from "../../../kit/wait.ts";
-import { withDev } from "../dev-kit.ts";
+import { type Dev, withDev } from "../dev-kit.ts";
 
 const CALL = { timeoutMs: 60_000 };
 const counters = keyState({ initial: { count: 0 }, onMessage: (state) => `${++state.count}` });
@@ -68,6 +68,43 @@ test("one service on one node of a plain dev leads and owns all keys, also after
     await press("restart");
     await until("the leader's task runs again", () => terms > termsBefore);
     await expectServed(2);
+  });
+});
+
+test("dev --workers gives steps to the workers of all nodes, also to two at one node", async () => {
+  const use = async ({ rows }: Dev) => {
+    const [first = "", second = ""] = rows().map(({ http }) => http);
+    const named = (name: string) => ({
+      keyStates: { "names/": keyState({ initial: {}, onMessage: () => name }) },
+    });
+    await using a = await attach(first, named("a"));
+    await using _b = await attach(first, named("b"));
+    await using _c = await attach(second, named("c"));
+    await until("each worker gets steps", async () => {
+      const keys = Array.from({ length: 60 }, (_, key) => `names/${key}`);
+      const replies = await Promise.all(keys.map((key) => a.sendToOwner(key, "", CALL)));
+      return new Set(replies.map(textOf)).size === 3;
+    });
+  };
+  await withDev(2, use, ["--workers"]);
+});
+
+test("dev --workers keeps its actors in the database of --store, and refuses to run without one", async () => {
+  const store = `sqlite:${await testFolder()}/hedgerow.db`;
+  for (const count of ["1", "2"]) {
+    const use = async ({ rows, process }: Dev) => {
+      {
+        await using service = await attach(rows()[0]?.http ?? "", { keyStates });
+        expect(textOf(await service.sendToOwner("counters/1", "", CALL))).toBe(count);
+      }
+      process.child.kill("SIGTERM");
+      await process.ended();
+    };
+    await withDev(1, use, ["--workers", "--store", store, "--state-prefix", "counters/"]);
+  }
+  expect(await cli(["dev", "--workers", "--store", "none"])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--workers needs a database"),
   });
 });
 

@@ -18,6 +18,8 @@ export interface TestNodeOptions {
    * attach without it. Default false.
    */
   readonly attach?: boolean | undefined;
+  /** true: the node runs with `--workers`, as a shared node does, so each attached process runs actors. Default false. */
+  readonly workers?: boolean | undefined;
   /** The only state prefixes that a service may use, such as `["games/"]`. Implies `attach`. Default: attaching adds any. */
   readonly statePrefixes?: readonly string[] | undefined;
   /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
@@ -39,7 +41,8 @@ export interface TestNode extends AsyncDisposable {
    * Takes the leadership from the attached service. When it resolves, the term's signal has aborted, and the store refuses
    * writes with its fence. The service soon leads again, under a new token.
    *
-   * Throws `not_found` if no service leads or is about to. Without options and an attached service it throws `not_supported`.
+   * Throws `not_found` if no service leads or is about to. With `workers`, or without options and an attached service, it
+   * throws `not_supported`.
    *
    * @example
    * const term = await new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve));
@@ -146,11 +149,11 @@ function checkText(what: string, value: unknown): void {
 }
 
 function flagsOf(options: TestNodeOptions): string[] {
-  const { attach, statePrefixes = [], flags = [], ...others } = options;
+  const { attach, workers, statePrefixes = [], flags = [], ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
     throw new TypeError(
-      `startNode: no option "${unknown}": there are attach, flags, statePrefixes`,
+      `startNode: no option "${unknown}": there are attach, flags, statePrefixes, workers`,
     );
   if (!Array.isArray(flags))
     throw new TypeError(
@@ -162,6 +165,12 @@ function flagsOf(options: TestNodeOptions): string[] {
   const hasStates = statePrefixes.length > 0;
   if (hasStates && attach === false)
     throw new TypeError("startNode: statePrefixes imply attach: drop attach: false");
+  if (workers && attach === false)
+    throw new TypeError("startNode: workers implies attach: drop attach: false");
   const stateFlags = statePrefixes.map((prefix) => `--state-prefix=${prefix}`);
-  return [...(attach || hasStates ? ATTACH_FLAGS : []), ...stateFlags, ...flags];
+  const modeFlags = [
+    ...(attach || hasStates ? ATTACH_FLAGS : []),
+    ...(workers ? ["--workers"] : []),
+  ];
+  return [...modeFlags, ...stateFlags, ...flags];
 }

@@ -35,6 +35,11 @@ func Attach() Option {
 	return func(o *options) { o.attachFlags = []string{"--attach", "--shards", "251"} }
 }
 
+// Workers runs the node with --workers, as a shared node does, so each attached process runs actors.
+func Workers() Option {
+	return Flags("--workers")
+}
+
 // StatePrefixes names the only state prefixes that a service may use. It implies [Attach]. Without it, attaching adds any.
 func StatePrefixes(prefixes ...string) Option {
 	return func(o *options) {

@@ -20,7 +20,7 @@ const DECLARATION_CHECKS = 150;
 
 export type TestNodeParts = Pick<
   ClientParts,
-  "alarms" | "attachServer" | "keySteps" | "owners" | "schedules"
+  "alarms" | "attachServer" | "keySteps" | "owners" | "schedules" | "statePrefixes" | "workers"
 >;
 
 /**
@@ -37,6 +37,7 @@ export class TestNodeCalls {
 
   /** Resolves when the leading process has lost its term, and the store has a new token. */
   async revokeLeadership(signal: AbortSignal): Promise<void> {
+    if (this.parts.workers) throw workerRoleError("a worker never leads");
     const { grants } = this.#attachServer;
     const { leadership } = grants;
     if (leadership === null || !this.#isOffered("leadership")) {
@@ -55,6 +56,7 @@ export class TestNodeCalls {
 
   /** Resolves when the owning process has lost the key's shard, and the store has a new token for it. */
   async revokeKey(key: string, signal: AbortSignal): Promise<void> {
+    if (this.parts.workers) throw workerRoleError("a worker owns no key");
     const { grants } = this.#attachServer;
     const { keyShards, shardHolder } = this.parts.owners;
     if (!this.#isOffered("keys")) {
@@ -108,22 +110,40 @@ export class TestNodeCalls {
 
   /** Returns null while a process is about to get the key. */
   async #ringOnce(key: string, name: string | undefined): Promise<RingResult | null> {
-    const { keySteps, attachServer } = this.parts;
+    const { keySteps } = this.parts;
     if (keySteps === null) return { kind: "no_alarm" };
-    const process = attachServer?.grants.activeOwner ?? null;
-    if (process === null) {
+    const process = this.#processFor(key);
+    if (process === "none") {
       const fix = "attach a service that has an alarm handler for its prefix";
       return {
         kind: "no_handler",
-        error: `no attached process owns ${JSON.stringify(key)}: ${fix}`,
+        error: `no attached process ${this.parts.workers ? "serves" : "owns"} ${JSON.stringify(key)}: ${fix}`,
       };
     }
-    if (!process.outbox.hasStream) return null;
+    if (process === "starting") return null;
     const ring = name ? keySteps.ringNamed(key, name) : keySteps.ring(key, 0, { force: true });
     return await ring.catch((error: unknown) => {
       if (HedgerowError.is(error, "moved")) return null;
       throw error;
     });
+  }
+
+  /** Whether a process takes the key's steps. One that is "starting" has attached, and takes none yet. */
+  #processFor(key: string): "none" | "starting" | "ready" {
+    const { attachServer, workers, statePrefixes } = this.parts;
+    if (workers) {
+      const prefix = statePrefixes?.prefixOf(key) ?? null;
+      if (prefix === null) return "none";
+      // The directory lists a worker for a moment after its end.
+      const isRemote = workers.directory
+        .groupsOf(prefix)
+        .some(({ home }) => workers.directory.reached(home));
+      if (!isRemote && workers.processesWith(prefix).length === 0) return "none";
+      return workers.directory.groupsOf(prefix).length > 0 ? "ready" : "starting";
+    }
+    const process = attachServer?.grants.activeOwner ?? null;
+    if (process === null) return "none";
+    return process.outbox.hasStream ? "ready" : "starting";
   }
 
   /** Runs a schedule's job once. Resolves to the run when it has an outcome. */
@@ -186,4 +206,9 @@ export class TestNodeCalls {
       await sleep(this.clock, POLL_MS, signal);
     }
   }
+}
+
+function workerRoleError(problem: string): HedgerowError {
+  const fix = "test the loss of a role on a test node without the option workers";
+  return new HedgerowError("not_supported", `${problem}: ${fix}`);
 }

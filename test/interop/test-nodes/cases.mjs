@@ -85,6 +85,22 @@ test("an alarm rings on request, at a node and offline", async () => {
   await withStates.stop();
 });
 
+test("with workers an alarm rings on request, and no role can be revoked", async () => {
+  const shared = await startNode({ workers: true, flags: ["--lease", "60s"] });
+  const orders = keyState({
+    initial: { rings: 0 },
+    onMessage: (_order, _data, step) => step.setAlarm(3_600_000),
+    onAlarm: (order) => void order.rings++,
+  });
+  const service = await attach(shared.address, { keyStates: { "orders/": orders } });
+  await service.sendToOwner("orders/1", "", { timeoutMs: 60_000 });
+  await shared.ringAlarm("orders/1");
+  expect((await service.getEntry("orders/1")).value).toBe('{"rings":1}');
+  await expect(shared.revokeKey("orders/1")).rejects.toThrow("a worker owns no key");
+  await service.close();
+  await shared.stop();
+});
+
 test("without a service no role can be revoked", async () => {
   const error = await node.revokeKey("a").catch((error) => error);
   expect([error.constructor, error.code]).toEqual([HedgerowError, "not_supported"]);

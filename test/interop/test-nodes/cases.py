@@ -78,6 +78,21 @@ def test_a_service_loses_a_revoked_role_and_gets_it_again(hedgerow_node: Node) -
             assert int(claims.get().token) > int(old.token)
 
 
+@pytest.mark.hedgerow(workers=True, flags=["--lease", "60s"])
+def test_with_workers_an_alarm_rings_on_request_and_no_role_can_be_revoked(hedgerow_node: Node) -> None:
+    def ring(order: dict[str, int], step: hedgerow.Step) -> None:
+        order["rings"] = 1
+
+    orders = hedgerow.KeyState(dict[str, int], on_message=lambda order, data, step: step.set_alarm(3600), on_alarm=ring)
+    with hedgerow.attach(hedgerow_node.address, key_states={"orders/": orders}) as service:
+        service.send_to_owner("orders/1", "", timeout=60)
+        hedgerow_node.ring_alarm("orders/1")
+        entry = service.get("orders/1")
+        assert entry and json.loads(entry.value) == {"rings": 1}
+        with pytest.raises(hedgerow.NotSupportedError, match="a worker owns no key"):
+            hedgerow_node.revoke_key("orders/1")
+
+
 def test_without_a_service_no_role_can_be_revoked(hedgerow_node: Node) -> None:
     with pytest.raises(hedgerow.NotSupportedError, match="no service is attached"):
         hedgerow_node.revoke_key("a")

@@ -125,6 +125,9 @@ func TestAServiceLosesARevokedRoleAndGetsItAgain(t *testing.T) {
 
 func TestRevokingARoleThatNoServiceCanHaveFails(t *testing.T) {
 	expectFailure(t, "RevokeKey: no service is attached", func(t testing.TB) { hedgerowtest.Start(t).RevokeKey("a") })
+	expectFailure(t, "RevokeKey: a worker owns no key", func(t testing.TB) {
+		hedgerowtest.Start(t, hedgerowtest.Workers()).RevokeKey("a")
+	})
 	expectFailure(t, "RevokeLeadership: no attached process leads", func(t testing.TB) {
 		hedgerowtest.Start(t, hedgerowtest.Attach()).RevokeLeadership()
 	})

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    marker = "hedgerow(attach=False, state_prefixes=(), flags=())"
+    marker = "hedgerow(attach=False, workers=False, state_prefixes=(), flags=())"
     config.addinivalue_line("markers", f"{marker}: options of the fixture hedgerow_node")
 
 

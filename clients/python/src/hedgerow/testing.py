@@ -113,7 +113,7 @@ class Node:
 
 @contextmanager
 def start_node(
-    *, attach: bool = False, state_prefixes: Sequence[str] = (), flags: Sequence[str] = ()
+    *, attach: bool = False, workers: bool = False, state_prefixes: Sequence[str] = (), flags: Sequence[str] = ()
 ) -> Iterator[Node]:
     """Runs a node during a `with` block. Raises `RuntimeError` with the node's error if it does not start.
 
@@ -127,13 +127,15 @@ def start_node(
     Args:
         attach: Whether the node runs with `--attach --shards 251`, as in production, and never gives a demo reply.
             A service can also attach without it.
+        workers: Whether the node runs with `--workers`, as a shared node does, so each attached process runs actors.
         state_prefixes: The only state prefixes that a service may use, such as `["games/"]`. They imply `attach`.
             Without them, attaching adds any.
         flags: Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`.
     """
     prefix_flags = [f"--state-prefix={prefix}" for prefix in texts_of("state_prefixes", state_prefixes)]
     attach_flags = _ATTACH_FLAGS if attach or prefix_flags else ()
-    command = [*_find_command(), "test-node", *attach_flags, *prefix_flags, *texts_of("flags", flags)]
+    worker_flags = ["--workers"] if workers else []
+    command = [*_find_command(), "test-node", *attach_flags, *worker_flags, *prefix_flags, *texts_of("flags", flags)]
     with _run_process(command) as address, connect(address) as client:
         yield Node(address, client)
 

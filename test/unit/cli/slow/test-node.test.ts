@@ -94,6 +94,41 @@ test("ring-alarm stores the alarm's step before it returns, or says why none ran
   await expect(ring("games/2")).rejects.toMatchObject({ code: "not_found" });
 });
 
+test("with --workers, ring-alarm needs a worker of the key's prefix, and revocations are refused", async () => {
+  const node = startProcess(["test-node", "--workers", "--lease", "60s"], await temporaryFolder());
+  await until("the node prints a line", () => node.stdout.endsWith("\n"));
+  const url = node.stdout.trim();
+  const ring = (key: string) => callTestNode(url, "ring-alarm", key);
+  const games = keyState({
+    initial: { rings: 0 },
+    onMessage: (_game, _data, step) => step.setAlarm(3_600_000),
+    onAlarm(game, { key }) {
+      if (key === "games/bad") throw new Error("no luck");
+      game.rings++;
+    },
+  });
+  await expect(ring("games/1")).rejects.toMatchObject({ code: "not_found" });
+  await using _other = await attach(url, { keyStates: { "shows/": games } });
+  await using service = await attach(url, { keyStates: { "games/": games } });
+  for (const key of ["games/1", "games/2", "games/bad"]) await service.sendToOwner(key, "");
+  await ring("games/1");
+  expect((await service.get("games/1"))[0]?.value).toBe('{"rings":1}');
+  for (const key of ["games/1", "other"])
+    await expect(ring(key)).rejects.toMatchObject({ code: "not_found" });
+  await expect(ring("games/bad")).rejects.toMatchObject({ code: "handler_failed" });
+  for (const route of ["revoke-leadership", "revoke-key"] as const) {
+    await expect(callTestNode(url, route, "games/1")).rejects.toMatchObject({
+      code: "not_supported",
+      message: expect.stringContaining("without the option workers"),
+    });
+  }
+
+  await service.close();
+  await expect(ring("games/2")).rejects.toMatchObject({ code: "no_handler" });
+  await using _next = await attach(url, { keyStates: { "games/": games } });
+  await ring("games/2");
+});
+
 test("a node of serve has no routes for tests, so a helper asks for a newer command", async () => {
   const { url } = await serve(await temporaryFolder(), ["--attach", "--shards", "7"]);
   for (const route of ["revoke-leadership", "revoke-key", "ring-alarm", "run-schedule"] as const) {

@@ -1,6 +1,6 @@
 import { hash, scryptSync } from "node:crypto";
 import { LOGIN_FOLDER } from "./login-file.ts";
-import { headOf, type Names, ROOT_CERT_KEY, SECRET_KEYS, storeValue } from "./names.ts";
+import { headOf, type Names, ROOT_CERT_KEY, storeValue } from "./names.ts";
 import {
   type LoginFile,
   type ManifestConfig,
@@ -8,6 +8,7 @@ import {
   secretUrlOf,
   servesClients,
 } from "./options.ts";
+import { SECRET_KEYS } from "./secret-keys.ts";
 
 const SECRET_FOLDER = "/etc/hedgerow/clients";
 const ROOT_CERT_FOLDER = "/etc/hedgerow/postgres";
@@ -268,16 +269,25 @@ function listVariable(name: string, items: readonly string[]): string {
 `;
 }
 
-function actorVariables({ statePrefix, inbox }: ManifestConfig): string {
-  return listVariable("HEDGEROW_STATE_PREFIX", statePrefix) + listVariable("HEDGEROW_INBOX", inbox);
+function actorVariables({ workers, statePrefix, inbox }: ManifestConfig): string {
+  return [
+    workers ? WORKERS_VARIABLE : "",
+    listVariable("HEDGEROW_STATE_PREFIX", statePrefix),
+    listVariable("HEDGEROW_INBOX", inbox),
+  ].join("");
 }
+
+const WORKERS_VARIABLE = `            # Services with actors attach through the Service, and the nodes send them the actors' calls and alarms.
+            - name: HEDGEROW_WORKERS
+              value: "true"
+`;
 
 function clusterVariables(config: ManifestConfig, names: Names): string {
   return `            - name: HEDGEROW_STORE
               ${storeValue(config, names)}
 ${config.rootPem === null ? "" : ROOT_CERT_VARIABLES}            # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
-              value: ${JSON.stringify(config.name)}
+              value: ${JSON.stringify(config.lockName ?? config.name)}
             # Member lists show the pod's name.
             - name: HEDGEROW_NAME
               valueFrom:

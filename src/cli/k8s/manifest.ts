@@ -28,7 +28,9 @@ export default command({
   flags: { ...MANIFEST_FLAGS, ...JSON_FLAG },
   async run({ argv, stdout, stderr }, given) {
     const flags = withImpliedMode(given, argv);
+    checkWorkers(flags);
     checkMode(flags);
+    checkScopes(flags);
     const withLogin = { ...flags, loginFile: null, ...mountedLogin(flags, argv) };
     checkStore(withLogin, argv);
     const config = await configOf(withLogin);
@@ -40,13 +42,29 @@ export default command({
   },
 });
 
-/** `--state-prefix` without `--shards` implies `--attach` in the nodes, which then need a service beside them. */
+/** `--state-prefix` without `--shards` or `--workers` implies `--attach` in the nodes, which then need a service beside them. */
 function withImpliedMode(flags: ManifestFlags, argv: readonly string[]): ManifestFlags {
-  const { mode, shards, statePrefix } = flags;
-  if (mode !== "binary" || shards !== null || statePrefix.length === 0) return flags;
+  const { mode, shards, statePrefix, workers } = flags;
+  if (mode !== "binary" || workers || shards !== null || statePrefix.length === 0) return flags;
   if (!isTyped(argv, "mode")) return { ...flags, mode: "attach" };
-  const fix = "whose pods run no service: give --mode attach, or --shards";
+  const fix = "whose pods run no service: give --mode attach, or --shards, or --workers";
   throw usageError(`--state-prefix alone does not fit --mode binary, ${fix}`);
+}
+
+/** Throws `invalid_argument` for flags that put a service into the pods of shared nodes. */
+function checkWorkers({ workers, mode, serviceImage }: ManifestFlags): void {
+  if (!workers || (mode === "binary" && serviceImage === SERVICE_TO_EDIT)) return;
+  const flag = mode === "binary" ? "--service-image" : `--mode ${mode}`;
+  throw usageError(
+    `${flag} does not fit --workers, whose pods run only a node: leave it out, and give your service a Deployment of its own`,
+  );
+}
+
+function checkScopes({ scope, newTokens }: ManifestFlags): void {
+  if (scope.size === 0 || newTokens) return;
+  throw usageError(
+    "--scope is for a new Secret: give --new-tokens, too, or add the token to your Secret as docs/operate/deploy.md#a-token-for-each-service shows",
+  );
 }
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */

@@ -1,16 +1,5 @@
 import { type ManifestConfig, secretUrlOf, STORE_URL_KEY } from "./options.ts";
 
-/**
- * Keys of the clients' Secret: all tokens, the token of a service, the read-only token of Prometheus, and the key that
- * signs callbacks.
- */
-export const SECRET_KEYS = {
-  tokens: "tokens",
-  serviceToken: "service-token",
-  metricsToken: "metrics-token",
-  callbackKey: "callback-key",
-};
-
 /** Key of the root certificate in its ConfigMap. */
 export const ROOT_CERT_KEY = "root.pem";
 

@@ -11,6 +11,7 @@ import {
 import { PLACEHOLDER_PATH } from "../../store/spanner/path.ts";
 import type { Config } from "../flag.ts";
 import { typedFlags, values } from "../flags.ts";
+import { scopeList } from "./scope-list.ts";
 
 /** Placeholder for the store. `serve` rejects it, and names the fix. */
 export const STORE_TO_EDIT = `spanner:${PLACEHOLDER_PATH}`;
@@ -123,17 +124,25 @@ export const MANIFEST_FLAGS = {
       fallback: "hedgerow",
       help: "name of the Deployment, of its related resources, and of the cluster",
     },
+    lockName: {
+      ...values.orNothing(serviceName),
+      help: "name of the cluster, for pods that join the cluster of another Deployment; default: that of --name",
+    },
     http: {
       ...values.SWITCH,
       help: "with --mode library: your service has the option http at port 9090, for clients, probes and Prometheus; without this flag, the probes go to port 3000",
     },
     shards: {
       ...values.optionalShards,
-      help: "give each key one node as its owner, by dividing the keys into this many groups, called shards; a prime, such as 251 for up to 25 pods; default: keys have no owners, except with --state-prefix",
+      help: "give each key one node as its owner, by dividing the keys into this many groups, called shards; a prime, such as 251 for up to 25 pods; default: keys have no owners, except with --workers or --state-prefix",
+    },
+    workers: {
+      ...values.SWITCH,
+      help: "let any number of services run their actors through these nodes; each service keeps a Deployment of its own, and attaches to the nodes' Service",
     },
     statePrefix: {
       ...values.statePrefixList,
-      help: "make each key with this prefix an actor, which has a stored state and timers. Without --shards, the pods use the cluster's number of shards, or 251 in a new cluster, and --mode defaults to attach",
+      help: "make each key with this prefix an actor, which has a stored state and timers. Without --shards, the pods use the cluster's number of shards, or 251 in a new cluster. Without --shards and --workers, --mode defaults to attach",
     },
     inbox: {
       ...inboxList,
@@ -143,6 +152,10 @@ export const MANIFEST_FLAGS = {
     newTokens: {
       ...values.SWITCH,
       help: "also print the Secret NAME-clients with two new tokens for clients, one that may write and one that may only read; without this flag, the pods wait until you create that Secret",
+    },
+    scope: {
+      ...scopeList,
+      help: "with --new-tokens: add a token that has only these rights, as in billing=rw:subscriptions/*; its key in the Secret is then billing-token",
     },
     serviceMonitor: {
       ...values.SWITCH,

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { usageError } from "../../errors.ts";
 import { findAdapter } from "../../store/open.ts";
 import { deployment } from "./deployment.ts";
-import { headOf, type Names, namesOf, ROOT_CERT_KEY, SECRET_KEYS } from "./names.ts";
+import { headOf, type Names, namesOf, ROOT_CERT_KEY } from "./names.ts";
 import {
   type ManifestConfig,
   PORTS,
@@ -11,6 +11,7 @@ import {
   servesClients,
   STORE_URL_KEY,
 } from "./options.ts";
+import { SECRET_KEYS, tokenKeyOf } from "./secret-keys.ts";
 
 /** Each hedgerow.yaml in deploy is such a manifest. A test compares them. */
 export function manifestOf(config: ManifestConfig): string {
@@ -178,17 +179,24 @@ ${pem.replace(/^/gm, "    ")}
 `;
 }
 
-/** Two new tokens, and the key for messages to a service beside its node. */
-function clientTokens({ mode }: ManifestConfig, { secret, metadataOf }: Names): string {
+/** Two new tokens, one for each scope, and the key for messages to a service beside its node. */
+function clientTokens({ mode, scope }: ManifestConfig, { secret, metadataOf }: Names): string {
   const token = () => randomBytes(32).toString("hex");
   const [readWrite, readOnly] = [token(), token()];
+  const lines = [`rw ${readWrite}`, `ro ${readOnly}`];
+  const values = new Map([
+    [SECRET_KEYS.metricsToken, readOnly],
+    [SECRET_KEYS.serviceToken, readWrite],
+  ]);
+  if (mode === "sidecar") values.set(SECRET_KEYS.callbackKey, token());
+  for (const [name, rights] of scope) {
+    const scoped = token();
+    lines.push(`scope ${name} ${scoped} ${rights.join(" ")}`);
+    values.set(tokenKeyOf(name), scoped);
+  }
   return `# Each run prints new tokens. Applying them replaces the tokens of the clients.
 ${headOf("v1", "Secret", metadataOf(secret))}
 stringData:
   ${SECRET_KEYS.tokens}: |
-    rw ${readWrite}
-    ro ${readOnly}
-  ${SECRET_KEYS.metricsToken}: ${JSON.stringify(readOnly)}
-  ${SECRET_KEYS.serviceToken}: ${JSON.stringify(readWrite)}
-${mode === "sidecar" ? `  ${SECRET_KEYS.callbackKey}: ${JSON.stringify(token())}\n` : ""}`;
+${lines.map((line) => `    ${line}\n`).join("")}${Array.from(values, ([key, value]) => `  ${key}: ${JSON.stringify(value)}\n`).join("")}`;
 }

@@ -78,6 +78,13 @@ describe.skipIf(missing !== null)("kustomize", () => {
     expect(Object.keys(dashboard?.data ?? {})).toEqual(["hedgerow.json"]);
   });
 
+  test("deploy/workers builds the resources that the command prints with --workers", async () => {
+    const flags = ["--workers", "--store-secret", "hedgerow-store"];
+    const { stdout } = await cli(["k8s", "manifest", ...flags]);
+    const built = Bun.YAML.parse(await kustomize(join(root, "deploy/workers")));
+    expect(sorted(built)).toEqual(sorted(Bun.YAML.parse(stdout)));
+  });
+
   test("names that YAML could read as other types stay names", async () => {
     const own = join(folder, "odd-names");
     await mkdir(own);

@@ -129,6 +129,42 @@ test("--mode attach runs the node as a native sidecar, and gives the service its
   );
 });
 
+test("--workers runs nodes alone, which get the prefixes and the inbox's roles", async () => {
+  const store = ["--store-secret", "db"];
+  const actors = [
+    "--state-prefix",
+    "subs/",
+    "--state-prefix",
+    "orders/",
+    "--inbox",
+    "subs/=billing",
+  ];
+  const resources = await manifest("--workers", ...store, ...actors);
+  const { pod, env } = podOf(resources);
+  expect([pod.initContainers, pod.containers.length]).toEqual([undefined, 1]);
+  const { HEDGEROW_STORE: _, ...variables } = env;
+  expect(resolveFlags(SERVE_FLAGS, {}, variables)).toMatchObject({
+    workers: true,
+    statePrefix: ["subs/", "orders/"],
+    inbox: ["subs/=billing"],
+  });
+  const plain = await manifest(...store);
+  expect({ ...resources, Deployment: null }).toEqual({ ...plain, Deployment: null });
+  expect(podOf(plain).env).not.toHaveProperty("HEDGEROW_WORKERS");
+});
+
+test("--scope adds a token with all rights of its name, under a key of its own", async () => {
+  const rights = ["billing=rw:subs/*", "shop=call:subs/*,billing=ro:orders:*"];
+  const flags = rights.flatMap((each) => ["--scope", each]);
+  const { stringData } = (await manifest("--new-tokens", ...flags)).Secret;
+  expect(stringData.tokens?.split("\n").slice(2)).toEqual([
+    `scope billing ${stringData["billing-token"]} rw:subs/* ro:orders:*`,
+    `scope shop ${stringData["shop-token"]} call:subs/*`,
+    "",
+  ]);
+  expect(parseTokens(stringData.tokens ?? "", "the Secret")).toHaveLength(4);
+});
+
 test("--mode library runs the service alone, with the peer port closed to others", async () => {
   const resources = await manifest("--mode", "library", ...SERVICE);
   const { pod, container, env } = podOf(resources);
@@ -264,6 +300,13 @@ test("image, replicas, name, namespace and store are set by flags", async () => 
   expect(container.image).toBe(image);
   expect(env).toMatchObject({ HEDGEROW_STORE: STORE, HEDGEROW_LOCK_NAME: "second" });
   expect((await manifest()).Deployment.metadata.namespace).toBeUndefined();
+});
+
+test("--lock-name changes only the cluster's name, and is not read from the environment", async () => {
+  const { stdout: plain } = await cli(["k8s", "manifest"], { HEDGEROW_LOCK_NAME: "billing" });
+  const { stdout } = await cli(["k8s", "manifest", "--lock-name", "billing"]);
+  expect(podOf(resourcesOf(stdout)).env.HEDGEROW_LOCK_NAME).toBe("billing");
+  expect(stdout.replace('"billing"', '"hedgerow"')).toBe(plain);
 });
 
 test("the store may come from the environment", async () => {
@@ -639,6 +682,12 @@ test.each([
   [["--shards", "250"], "give a prime"],
   [["--shards", "251", "--mode", "library"], "pass the option shards"],
   [["--service-image", "a"], "whose pods run no service"],
+  [["--service-image", "a", "--workers"], "give your service a Deployment of its own"],
+  [["--mode", "attach", "--workers"], "does not fit --workers"],
+  [["--scope", "billing=rw:subs/*"], "give --new-tokens, too"],
+  [["--scope", "rw:subs/*", "--new-tokens"], "give a name"],
+  [["--scope", "billing=rw:subs/", "--new-tokens"], "end a prefix in /*"],
+  [["--scope", "service=rw:subs/*", "--new-tokens"], "already has the key service-token"],
   [["--http"], "which always has that listener"],
   [["--grpc", "--mode", "library"], "which has no listener for gRPC"],
   [["--new-tokens", "--mode", "library"], "which has no listener for clients"],

@@ -58,6 +58,7 @@ const CALLS = {
     retryPage: "inbox_admin",
     discard: "inbox_admin",
     discardAmong: "inbox_admin",
+    readId: "inbox_admin",
     findProblems: "inbox_admin",
     addFunctions: "inbox_admin",
   },

@@ -22,6 +22,8 @@ export interface InboxAdminStore {
   discard(key: string, id: string | null, options?: CallOptions): Promise<number>;
   /** Deletes the calls with these ids whose keys have the prefix. Returns their number. */
   discardAmong(prefix: string, ids: readonly string[], options?: CallOptions): Promise<number>;
+  /** `StatusResponse.inbox_id` of hedgerow.proto describes the result. The table need not exist. */
+  readId(options?: CallOptions): Promise<string>;
   /** How the functions and grants differ from this node's flag `--inbox`. Changes nothing. */
   findProblems(options?: CallOptions): Promise<InboxProblem[]>;
   /** Creates the functions of these prefixes, without grants. Logs a failure, and never rejects. */

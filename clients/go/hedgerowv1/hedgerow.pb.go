@@ -144,7 +144,9 @@ type StatusRequest struct {
 	// Fills `StatusResponse.problem`, for which the node pings the database. Takes up to a second.
 	AskReadiness *bool `protobuf:"varint,3,opt,name=ask_readiness,json=askReadiness,proto3,oneof" json:"ask_readiness,omitempty"`
 	// Adds the other members to `StatusResponse.attach`, and fills `handler_gaps`. Takes up to a second.
-	AskProcesses  *bool `protobuf:"varint,4,opt,name=ask_processes,json=askProcesses,proto3,oneof" json:"ask_processes,omitempty"`
+	AskProcesses *bool `protobuf:"varint,4,opt,name=ask_processes,json=askProcesses,proto3,oneof" json:"ask_processes,omitempty"`
+	// Fills `StatusResponse.inbox_id`, for which the node may read the database.
+	AskInbox      *bool `protobuf:"varint,5,opt,name=ask_inbox,json=askInbox,proto3,oneof" json:"ask_inbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -207,6 +209,13 @@ func (x *StatusRequest) GetAskProcesses() bool {
 	return false
 }
 
+func (x *StatusRequest) GetAskInbox() bool {
+	if x != nil && x.AskInbox != nil {
+		return *x.AskInbox
+	}
+	return false
+}
+
 type StatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `host:port` of this node's peer listener.
@@ -245,7 +254,11 @@ type StatusResponse struct {
 	Scope *string `protobuf:"bytes,14,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	// This node's workers, and with `ask_processes` those of all members that respond. Absent if none of these nodes runs
 	// with `--workers`. A scope sees only the prefixes that it may read or call, and no cut links.
-	Workers       *WorkerReport `protobuf:"bytes,15,opt,name=workers,proto3,oneof" json:"workers,omitempty"`
+	Workers *WorkerReport `protobuf:"bytes,15,opt,name=workers,proto3,oneof" json:"workers,omitempty"`
+	// Identifies the table in which this node looks for queued calls, until the database's server restarts. It is the
+	// SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as `shop.hedgerow."logtable_inbox"`.
+	// Empty if the store has no queued calls. Absent without `ask_inbox`, and on nodes before 0.11.0.
+	InboxId       *string `protobuf:"bytes,16,opt,name=inbox_id,json=inboxId,proto3,oneof" json:"inbox_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -383,6 +396,13 @@ func (x *StatusResponse) GetWorkers() *WorkerReport {
 		return x.Workers
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetInboxId() string {
+	if x != nil && x.InboxId != nil {
+		return *x.InboxId
+	}
+	return ""
 }
 
 // The workers of nodes with `--workers`.
@@ -16325,17 +16345,20 @@ var File_hedgerow_v1_hedgerow_proto protoreflect.FileDescriptor
 
 const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
-	"\x1ahedgerow/v1/hedgerow.proto\x12\vhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe0\x01\n" +
+	"\x1ahedgerow/v1/hedgerow.proto\x12\vhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x90\x02\n" +
 	"\rStatusRequest\x12\x1f\n" +
 	"\vask_members\x18\x01 \x01(\bR\n" +
 	"askMembers\x12%\n" +
 	"\fask_log_time\x18\x02 \x01(\bH\x00R\n" +
 	"askLogTime\x88\x01\x01\x12(\n" +
 	"\rask_readiness\x18\x03 \x01(\bH\x01R\faskReadiness\x88\x01\x01\x12(\n" +
-	"\rask_processes\x18\x04 \x01(\bH\x02R\faskProcesses\x88\x01\x01B\x0f\n" +
+	"\rask_processes\x18\x04 \x01(\bH\x02R\faskProcesses\x88\x01\x01\x12 \n" +
+	"\task_inbox\x18\x05 \x01(\bH\x03R\baskInbox\x88\x01\x01B\x0f\n" +
 	"\r_ask_log_timeB\x10\n" +
 	"\x0e_ask_readinessB\x10\n" +
-	"\x0e_ask_processes\"\x99\x05\n" +
+	"\x0e_ask_processesB\f\n" +
+	"\n" +
+	"_ask_inbox\"\xc6\x05\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -16353,13 +16376,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06attach\x18\f \x01(\v2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n" +
 	"\fhandler_gaps\x18\r \x03(\v2\x17.hedgerow.v1.HandlerGapR\vhandlerGaps\x12\x19\n" +
 	"\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01\x128\n" +
-	"\aworkers\x18\x0f \x01(\v2\x19.hedgerow.v1.WorkerReportH\x03R\aworkers\x88\x01\x01B\n" +
+	"\aworkers\x18\x0f \x01(\v2\x19.hedgerow.v1.WorkerReportH\x03R\aworkers\x88\x01\x01\x12\x1e\n" +
+	"\binbox_id\x18\x10 \x01(\tH\x04R\ainboxId\x88\x01\x01B\n" +
 	"\n" +
 	"\b_problemB\t\n" +
 	"\a_attachB\b\n" +
 	"\x06_scopeB\n" +
 	"\n" +
-	"\b_workers\"y\n" +
+	"\b_workersB\v\n" +
+	"\t_inbox_id\"y\n" +
 	"\fWorkerReport\x126\n" +
 	"\bprefixes\x18\x01 \x03(\v2\x1a.hedgerow.v1.PrefixWorkersR\bprefixes\x121\n" +
 	"\tcut_links\x18\x02 \x03(\v2\x14.hedgerow.v1.CutLinkR\bcutLinks\"\x83\x01\n" +

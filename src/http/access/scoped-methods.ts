@@ -190,7 +190,7 @@ function visibleStatus(
   // Clients take a node without settings for one of 0.1.0.
   const settings = { lease: status.settings?.lease };
   const kept = { node, leader, isLeader, goLeader, members, logFormat, logTime, problem };
-  return { ...kept, settings, scope: scope.name };
+  return { ...kept, inboxId: status.inboxId, settings, scope: scope.name };
 }
 
 /** The lock of a schedule counts as the schedule, since its job fences with that lock. */

@@ -55,6 +55,11 @@ export class InboxAdmin {
     });
   }
 
+  /** Tells this inbox from all others. Resolves to "" if this kind of database has no queued calls. */
+  async readId(call: CallOptions): Promise<string> {
+    return (await this.options.store?.readId(call)) ?? "";
+  }
+
   /** How the SQL functions, their grants and the state prefixes differ from this node's flag `--inbox`. */
   async findProblems(call: CallOptions): Promise<InboxProblem[]> {
     const rest = timeLeft(this.options.clock, call);

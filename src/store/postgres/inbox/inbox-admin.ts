@@ -19,6 +19,14 @@ const FAILED_ATTEMPTS =
 const NEW_ATTEMPTS =
   "stopped = false, attempts = 0, unended = 0, due_at = NULL, ended_at = NULL, xid = DEFAULT";
 
+/**
+ * Names the inbox $2 beside the log table $1, from facts that each role of the database may read. The server's start
+ * also tells a server from its copy. Clients compute the same id, so it must never change.
+ */
+const INBOX_ID = `SELECT encode(sha256(timestamptz_send(pg_postmaster_start_time())
+    || convert_to(format('%I.%s."%s"', current_database(), relnamespace::regnamespace, $2::text), 'UTF8')), 'hex') AS id
+  FROM pg_class WHERE oid = to_regclass($1::text)`;
+
 export function postgresInboxAdmin(
   { reads, writes }: Readonly<Record<"reads" | "writes", ConnectionLane>>,
   tables: Tables,
@@ -68,6 +76,12 @@ export function postgresInboxAdmin(
       const text = discardAmongStatement(tables);
       const [row] = await writer.write("discard queued calls", options, text, [prefix, ids]);
       return Number(row?.changed);
+    },
+
+    async readId(options = {}) {
+      const values = [tables.log, `${tables.logName}_inbox`];
+      const [row] = await reads.read("identify the inbox", options, INBOX_ID, values);
+      return String(row?.id ?? "");
     },
 
     findProblems: (options = {}) => setup.findProblems(options),

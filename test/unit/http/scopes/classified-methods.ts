@@ -149,7 +149,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     request: (name) => ({ runs: [{ name, token: "1" }] }),
   },
   finishRun: named("write", "token outcome error ownTimer", { token: "1", outcome: "ok" }),
-  status: withoutNames("askMembers askLogTime askReadiness askProcesses"),
+  status: withoutNames("askMembers askLogTime askReadiness askProcesses askInbox"),
   schedules: withoutNames(""),
   batchReads: BATCH,
   batchWrites: BATCH,

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	pb "hedgerow/hedgerowv1"
 	"hedgerow/internal/statejson"
 )
 
@@ -96,7 +97,11 @@ func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*state
 	if h.OnAlarm != nil {
 		handlers.OnAlarm = func(ctx context.Context, state *T, step *Step) error { return h.OnAlarm(state, ctx, step) }
 	}
-	return handlers.prepareAs("the actor", what, logger)
+	prepared, failure := handlers.prepareAs("the actor", what, logger)
+	if failure == nil {
+		prepared.methods = &pb.MethodNames{Names: slices.Sorted(maps.Keys(methods))}
+	}
+	return prepared, failure
 }
 
 // methodTable has an actor's validated methods by their names.

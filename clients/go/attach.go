@@ -1,10 +1,14 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -85,8 +89,11 @@ type AttachedNode struct {
 	members     memberList
 	turns       keyTurns
 	outages     outageLog
+	retries     workerRetries
 	leads, owns role
 	leader      atomic.Pointer[knownLeader]
+	// The Held of each running step of a worker, by key.
+	workerSteps sync.Map
 	// Asks for a renewal. Several causes share one.
 	renewNow chan struct{}
 	// Runs OnGap. isGapQueued merges the calls that have not begun.
@@ -114,7 +121,10 @@ type AttachedNode struct {
 }
 
 // Attach attaches this process to the node at address, such as "http://127.0.0.1:9090". The node needs the flag
-// --attach. Give the address of one node, not that of a load balancer.
+// --attach, and the address must not be that of a load balancer.
+//
+// Nodes with --workers may be behind a load balancer. The process is then a worker, which runs only Actors and KeyStates.
+// Other handlers, and the tasks and observers of the leadership and of keys, fail with [ErrNotSupported].
 //
 // Attach waits for a node that is starting: until the deadline of ctx, or without one for a minute, which is renewed
 // while the node waits for its database. ctx limits only that wait, and the attachment lasts until [Client.Close].
@@ -165,7 +175,11 @@ func (n *AttachedNode) awaitEstablished(ctx context.Context) *Error {
 	case failure := <-n.refused:
 		return failure
 	case <-ctx.Done():
-		return contextError(ctx, "Attach", n.outages.lastFailure())
+		tolerated := n.retries.runOf(attaching).last
+		if tolerated != nil && tolerated.isMisrouted() && ctx.Err() != context.Canceled {
+			return tolerated
+		}
+		return contextError(ctx, "Attach", cmp.Or(n.outages.lastFailure(), tolerated))
 	}
 }
 
@@ -178,6 +192,7 @@ func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) 
 	n.grants = newGrantSet(n.requestRenewal, n.reportExpiry, &serialQueue{gate: &n.work})
 	n.members.notifications.gate, n.gaps.gate = &n.work, &n.work
 	n.outages.logger = client.logger
+	n.retries.endpoint, n.retries.failing = client.endpoints[0], map[outageSource]failureRun{}
 	n.leads.unsupportedError, n.owns.unsupportedError = leadingError, owningError
 	n.leads.taskFailures, n.owns.taskFailures = &client.taskFailures.leader, &client.taskFailures.owner
 	if config.hasLeaderHandler() {
@@ -204,8 +219,7 @@ func (n *AttachedNode) IsReady() bool { return isClosed(n.established) && n.wasC
 
 // noteUnserved takes a renewal's text about the handlers that the node does not serve, and logs each change.
 func (n *AttachedNode) noteUnserved(unserved string, settings *pb.AttachResponse) {
-	lacks := func(r *role) bool { return r.users.Load() > 0 && r.unsupportedError("", settings) != nil }
-	if unserved == "" && !lacks(&n.leads) && !lacks(&n.owns) {
+	if unserved == "" && len(n.unsupportedWork(settings)) == 0 {
 		n.wasComplete.Store(true)
 	}
 	if unserved == n.unserved {
@@ -228,11 +242,13 @@ func (n *AttachedNode) stayAttached() {
 		settings, failure := n.requestAttachment()
 		if failure != nil {
 			n.report(attaching, failure)
-		} else if newAttachment(n, settings).serve() {
+		} else if failure = n.refuseOlderNode(settings); failure == nil && newAttachment(n, settings).serve() {
 			failures = 0
 		}
 		pause := backoff(failures, initialBackoff, maxBackoff)
-		if failure != nil && failure.needsCorrection() {
+		if settings == nil && n.retries.isSearching(attaching) {
+			failures, pause = 0, backoff(0, initialBackoff, maxBackoff)
+		} else if failure != nil && failure.needsCorrection() {
 			pause = backoff(failures, initialRefusalBackoff, maxRefusalBackoff)
 		}
 		sleep(n.leaving, pause)
@@ -240,24 +256,51 @@ func (n *AttachedNode) stayAttached() {
 }
 
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
-	request := &pb.AttachRequest{Process: n.worker, StateHandlers: n.states.declaration()}
+	request := &pb.AttachRequest{Process: n.worker, StateHandlers: n.states.declaration(), KnowsWorkers: proto.Bool(true)}
 	// No caller would get a refusal of one handler, and it would stop the others.
 	if allows := len(n.states) > 0 && n.hasStarted(); allows {
 		request.AllowsUnserved = &allows
 	}
-	settings, failure := callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
+	send := func() (*pb.AttachResponse, *Error) {
+		return callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
+	}
+	var settings *pb.AttachResponse
+	var failure *Error
+	wasWorker := n.grants.attached().GetIsWorker()
+	if wasWorker {
+		settings, failure = raceRequests(n.endpoints[0], slowOpeningTime, send, n.detachUnused)
+	} else {
+		settings, failure = send()
+	}
 	if failure != nil {
 		if failure.reason == reasonUnknownMethod {
 			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
 		}
 		return nil, failure
 	}
-	if problem := n.ignoredBy(settings); problem != "" {
-		// After a failed Detach the attachment, which has no role yet, expires.
-		_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
-		return nil, newError(ErrNotSupported, nil, "%s %s", n.endpoints[0].url, problem)
+	if wasWorker && !settings.GetIsWorker() {
+		n.detachUnused(settings)
+		const fix = "give all nodes --workers, or restart the process"
+		return nil, newError(ErrNotSupported, nil, "this process is a worker, but %s takes none: %s", settings.Name, fix)
 	}
 	return settings, nil
+}
+
+// refuseOlderNode detaches from a node that would ignore a part of the configuration, and reports and returns the error.
+func (n *AttachedNode) refuseOlderNode(settings *pb.AttachResponse) *Error {
+	problem := n.ignoredBy(settings)
+	if problem == "" || settings.GetIsWorker() {
+		return nil
+	}
+	n.detachUnused(settings)
+	failure := newError(ErrNotSupported, nil, "%s %s", n.endpoints[0].url, problem)
+	n.reportNow(attaching, failure)
+	return failure
+}
+
+// detachUnused ends an attachment that has no role yet. After a failure the attachment expires.
+func (n *AttachedNode) detachUnused(settings *pb.AttachResponse) {
+	_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
 }
 
 // ignoredBy returns the problem and its fix if an older node would ignore a part of the configuration, and otherwise "".
@@ -268,11 +311,42 @@ func (n *AttachedNode) ignoredBy(settings *pb.AttachResponse) string {
 	return n.states.ignoredBy(settings)
 }
 
-// report handles a failed request of the attachment. A refusal fails Attach, and later it is only logged.
+// succeed ends the failures of these sources.
+func (n *AttachedNode) succeed(sources outageSource) {
+	n.retries.forget(sources)
+	n.outages.succeed(sources)
+}
+
+// report handles a failed request of the attachment.
 func (n *AttachedNode) report(source outageSource, failure *Error) {
 	if failure.Code == ErrUnavailable && failure.RetryDelay > 0 {
 		n.isAskedToWait.Store(true)
 	}
+	switch {
+	case failure.isBlock || !n.tolerates(source, failure):
+		n.reportNow(source, failure)
+	case failure.Code == ErrClaimLost && n.leaving.Err() == nil:
+		n.logger.Info("the worker's attachment has ended: attaching again", "error", failure)
+	default:
+		n.logger.Debug("a request has failed: trying again", "error", failure)
+	}
+}
+
+// tolerates reports whether another node behind the address may serve the request, so that its failure is not reported yet.
+func (n *AttachedNode) tolerates(source outageSource, failure *Error) bool {
+	if n.grants.attached().GetIsWorker() {
+		if failure.Code == ErrClaimLost { // the search for an attachment lasts until one has a stream
+			source = attaching
+		}
+		return n.retries.tolerates(source, failure)
+	}
+	mayBeWorker := len(n.states) > 0 && n.config.sidecarHandler() == ""
+	isStarting := source == attaching || !n.hasStarted()
+	return mayBeWorker && isStarting && failure.isMisrouted() && n.retries.tolerates(attaching, failure)
+}
+
+// reportNow fails Attach with a refusal. Later a refusal is only logged.
+func (n *AttachedNode) reportNow(source outageSource, failure *Error) {
 	switch {
 	case n.leaving.Err() != nil: // Close reports a failed Detach
 	case n.hasStarted() || failure.isTransient() || failure.Code == ErrClaimLost:

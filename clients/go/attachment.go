@@ -41,6 +41,7 @@ func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachme
 func (a *attachment) serve() bool {
 	n := a.process
 	n.grants.begin(a.settings)
+	n.retries.forget(^attaching)
 	a.endpoint.attachment.Store(a.settings)
 	handling, stopHandling := untilStopped(a.ctx, n.leaving)
 	defer stopHandling()
@@ -75,9 +76,30 @@ func (a *attachment) detach() {
 	<-sent
 	<-a.renewals.close()
 	request := &pb.DetachRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received}
-	if _, failure := callOnce(ctx, a.endpoint, detachTimeout, api.Detach, request); failure != nil && isClosed(a.process.established) {
+	send := func() (any, *Error) { return callOnce(ctx, a.endpoint, detachTimeout, api.Detach, request) }
+	failure := a.sendPromptly(send)
+	for failure != nil && a.settings.GetIsWorker() {
+		if failure.Code == ErrClaimLost { // the home has stopped meanwhile
+			return
+		}
+		if !a.process.retries.tolerates(detaching, failure) || !sleep(ctx, backoff(0, initialBackoff, maxBackoff)) {
+			break
+		}
+		failure = a.sendPromptly(send)
+	}
+	if failure != nil && isClosed(a.process.established) {
 		a.process.logger.Warn("the process has not detached: its leadership and keys are free when their leases expire", "error", failure)
 	}
+}
+
+// sendPromptly makes a request for which keys wait. A worker sends it again beside a slow one.
+func (a *attachment) sendPromptly(send func() (any, *Error)) (failure *Error) {
+	if a.settings.GetIsWorker() {
+		_, failure = raceRequests(a.endpoint, slowResultTime, send, nil)
+	} else {
+		_, failure = send()
+	}
+	return failure
 }
 
 // fail reports a failed request. It ends the attachment if the node no longer has it.
@@ -87,7 +109,7 @@ func (a *attachment) fail(source outageSource, failure *Error) {
 	}
 	failure = a.blockedError(failure)
 	a.process.report(source, failure)
-	if failure.Code == ErrClaimLost || failure.Code == ErrWrongNode {
+	if failure.Code == ErrClaimLost || (failure.Code == ErrWrongNode && !a.settings.GetIsWorker()) {
 		a.end(failure)
 	}
 }

@@ -13,7 +13,7 @@ const noSequence uint64 = 0
 
 // attachmentRenewer sends the renewals of one attachment, and applies their responses to the process's grants. A renewal
 // is due after the node's interval, and when the roles or the grants in use have changed. Only run's goroutine uses its
-// fields, except attachment and successes.
+// fields, except attachment and the channels.
 type attachmentRenewer struct {
 	attachment *attachment
 	successes  chan renewal
@@ -25,8 +25,12 @@ type attachmentRenewer struct {
 	sequence uint64
 	// Sequence of the first request that has the process's present state. noSequence once it or a later one has succeeded.
 	awaited uint64
-	// The roles that were reported as unsupported.
-	unsupported map[*role]bool
+	// The attachment lasts at least until this time.
+	expiresAt time.Time
+	// Asks for the next renewal soon, since one has reached a node without --workers.
+	misrouted chan struct{}
+	// The errors of unsupported work that were reported, by message.
+	unsupported map[string]bool
 	// The failures of the process's tasks before this attachment.
 	earlierFailures *pb.TaskFailures
 }
@@ -41,7 +45,8 @@ type renewal struct {
 func newAttachmentRenewer(a *attachment) *attachmentRenewer {
 	return &attachmentRenewer{
 		attachment: a, successes: make(chan renewal), interval: a.settings.Lease.AsDuration() / 8,
-		unsupported: map[*role]bool{}, earlierFailures: a.process.taskFailures.since(nil),
+		expiresAt: time.Now().Add(a.settings.Lease.AsDuration()), misrouted: make(chan struct{}, 1),
+		unsupported: map[string]bool{}, earlierFailures: a.process.taskFailures.since(nil),
 	}
 }
 
@@ -58,6 +63,8 @@ func (r *attachmentRenewer) run() {
 			r.apply(done)
 		case <-r.changes():
 			r.renew()
+		case <-r.misrouted:
+			r.timer.Reset(initialBackoff)
 		case <-r.timer.C:
 			r.renew()
 		}
@@ -75,29 +82,35 @@ func (r *attachmentRenewer) changes() <-chan struct{} {
 
 // renew starts a request. Unless a success resets the timer, another follows beside it after a quarter of the interval.
 func (r *attachmentRenewer) renew() {
+	a := r.attachment
+	if a.settings.GetIsWorker() {
+		if hasPassed(r.expiresAt) { // the home may be paused, and the other nodes then cannot say that the attachment has ended
+			a.fail(renewing, newError(ErrClaimLost, nil, "no renewal has succeeded for a lease: check the nodes and the network"))
+			return
+		}
+		if r.awaited != noSequence {
+			a.endpoint.reconnect()
+		}
+	}
 	r.sequence++
 	if hasChanged := poll(r.attachment.process.renewNow); hasChanged || r.awaited == noSequence {
 		r.awaited = r.sequence
 	}
-	a := r.attachment
-	r.checkRole(&a.process.leads, "OnSend, OnStream or WhileLeader")
-	r.checkRole(&a.process.owns, "KeyStates, OnKey, WhileOwner or ObserveOwned")
+	for _, failure := range a.process.unsupportedWork(a.settings) {
+		r.reportUnsupported(failure)
+	}
 	request := r.newRequest()
 	a.process.blocks.watchFor(a.settings.Lease.AsDuration())
 	a.renewals.spawn(func() { r.send(request) })
 	r.timer.Reset(max(minRenewalInterval, r.interval/4))
 }
 
-// checkRole reports once that the process needs a role which this node cannot grant. That fails a waiting Attach.
-func (r *attachmentRenewer) checkRole(needed *role, users string) {
-	if needed.users.Load() == 0 || r.unsupported[needed] {
+// reportUnsupported reports once that the process has work which this node cannot give it. That fails a waiting Attach.
+func (r *attachmentRenewer) reportUnsupported(failure *Error) {
+	if r.unsupported[failure.Message] {
 		return
 	}
-	failure := needed.unsupportedError(users, r.attachment.settings)
-	if failure == nil {
-		return
-	}
-	r.unsupported[needed] = true
+	r.unsupported[failure.Message] = true
 	if n := r.attachment.process; n.hasStarted() {
 		n.logger.Error("the node cannot give this process its work", "error", failure)
 	} else {
@@ -128,9 +141,13 @@ func (r *attachmentRenewer) send(request *pb.RenewAttachmentRequest) {
 		case r.successes <- renewal{request.Sequence, sentAt, response}:
 		case <-a.ctx.Done():
 		}
-	case failure.Code == ErrTimeout && a.process.grants.hasApplied(request.Sequence): // a later request has succeeded
+	case (failure.Code == ErrTimeout || a.settings.GetIsWorker()) && a.process.grants.hasApplied(request.Sequence):
+		// A later request has succeeded.
 	default:
 		a.fail(renewing, failure)
+		if a.process.retries.isSearching(renewing) {
+			offer(r.misrouted, struct{}{})
+		}
 	}
 }
 
@@ -140,9 +157,10 @@ func (r *attachmentRenewer) apply(done renewal) {
 	if n.grants.hasApplied(done.sequence) {
 		return
 	}
-	n.leader.Store(&knownLeader{done.response.Leader, done.sentAt.Add(a.settings.Lease.AsDuration())})
+	r.expiresAt = done.sentAt.Add(a.settings.Lease.AsDuration())
+	n.leader.Store(&knownLeader{done.response.Leader, r.expiresAt})
 	n.grants.apply(done.sequence, done.sentAt, done.response)
-	n.outages.succeed(renewing)
+	n.succeed(renewing)
 	n.noteUnserved(done.response.GetUnserved(), a.settings)
 	if !isClosed(a.renewed) {
 		close(a.renewed)

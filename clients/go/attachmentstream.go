@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"time"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -11,24 +12,36 @@ func (a *attachment) keepReading(ctx context.Context) {
 	if !await(ctx, a.renewed) {
 		return
 	}
-	failures := 0
+	failures, openingTime := 0, slowOpeningTime
 	for sequence := uint64(1); ctx.Err() == nil; sequence++ {
-		hasResponded, err := a.read(ctx, sequence)
+		hasResponded, err := a.read(ctx, sequence, openingTime)
+		openingTime = min(2*openingTime, workerIdleTimeout)
 		if hasResponded {
-			failures = 0
+			failures, openingTime = 0, slowOpeningTime
 			a.process.reportGap()
 		}
 		if ctx.Err() == nil {
 			a.fail(reading, asError(err))
+		}
+		if a.process.retries.isSearching(reading) {
+			failures = 0
 		}
 		sleep(ctx, backoff(failures, initialBackoff, maxBackoff))
 		failures++
 	}
 }
 
-// read reads one stream to its end, which is always an error.
-func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bool, err error) {
+// read reads one stream to its end, which is always an error. A worker waits openingTime for the first response.
+func (a *attachment) read(ctx context.Context, sequence uint64, openingTime time.Duration) (hasResponded bool, err error) {
 	n := a.process
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	// A later stream replaces an earlier one at the node, so a worker ends a slow opening instead of waiting beside it.
+	opening := time.AfterFunc(never, cancel)
+	defer opening.Stop()
+	if a.settings.GetIsWorker() {
+		opening.Reset(openingTime)
+	}
 	request := &pb.WatchAttachmentRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received, Sequence: sequence}
 	stream := openSingleStream(ctx, a.endpoint, api.WatchAttachment, request)
 	defer stream.close()
@@ -45,6 +58,7 @@ func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bo
 			n.reportGap()
 		}
 		if isFirst {
+			opening.Stop()
 			a.streamOpened()
 		}
 		if response.RenewNow {
@@ -59,7 +73,7 @@ func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bo
 func (a *attachment) streamOpened() {
 	n := a.process
 	a.hasStreamed.Store(true)
-	n.outages.succeed(attaching | reading | finishing)
+	n.succeed(attaching | reading | finishing)
 	if !isClosed(n.established) {
 		close(n.established)
 	}

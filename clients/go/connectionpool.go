@@ -51,10 +51,10 @@ func (p *connectionPool) RoundTrip(request *http.Request) (*http.Response, error
 
 // reconnect gives later requests new connections, which a Service may lead to another pod. Requests in progress keep
 // theirs. It replaces the transport, since a silent HTTP/2 connection with a watch is never idle.
-func (p *connectionPool) reconnect() {
+func (p *connectionPool) reconnect(minInterval time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.reconnectedAt) >= minReconnectInterval {
+	if time.Since(p.reconnectedAt) >= minInterval {
 		p.reconnectedAt = time.Now()
 		p.transport.Swap(p.newTransport()).CloseIdleConnections()
 	}

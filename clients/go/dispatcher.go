@@ -166,6 +166,9 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		}
 		message.Held = h.grant.held
 	}
+	if delivery.GetOwnerToken() != "" {
+		defer d.process.beginWorkerStep(ctx, d.attachment.settings, delivery)()
+	}
 	if delivery.Callers != "" {
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
@@ -245,6 +248,10 @@ func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
 	delete(d.cancels, result.Number)
 	d.mu.Unlock()
 	cancel(nil)
+	if _, hasFailed := result.Result.(*pb.DeliveryResult_Failure); hasFailed && h.delivery.GetOwnerToken() != "" {
+		wasInterrupted := h.grant.err() != nil
+		result.WasInterrupted = &wasInterrupted
+	}
 	d.attachment.results.add(result)
 	if h.turn != nil {
 		d.process.turns.leave(h.delivery.Key, h.turn)
@@ -264,7 +271,7 @@ func (config *AttachConfig) handlingOf(delivery *pb.Delivery) (h handling, subje
 	case pb.DeliveryKind_DELIVERY_KIND_BROADCAST:
 		h.handler, h.streamHandler = config.OnBroadcast, config.OnStreamBroadcast
 	case pb.DeliveryKind_DELIVERY_KIND_KEY:
-		h.handler, subject = config.OnKey, theShardOf(delivery.Key)
+		h.handler, subject = config.OnKey, func(uint32) grantSubject { return grantSubject(delivery.Shard) }
 	}
 	if isStream(delivery) {
 		h.handler = nil

@@ -97,9 +97,11 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 }
 
 // reconnect is [connectionPool.reconnect]. It leaves a Config.Transport alone, which may serve other hosts too.
-func (e *endpoint) reconnect() {
+func (e *endpoint) reconnect() { e.reconnectEvery(minReconnectInterval) }
+
+func (e *endpoint) reconnectEvery(minInterval time.Duration) {
 	if pool, isOwn := e.transport.(*connectionPool); isOwn {
-		pool.reconnect()
+		pool.reconnect(minInterval)
 	}
 }
 

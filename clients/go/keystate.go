@@ -89,6 +89,8 @@ type stateHandler struct {
 	maxAlarms uint32
 	// The version of the state's type. The zero value means version 1.
 	version uint32
+	// The names of an actor's methods, or nil for a KeyState.
+	methods *pb.MethodNames
 	run     func(context.Context, *pb.Delivery, *AttachedNode) (reply []byte, change *pb.StepChange, err error)
 }
 

@@ -17,6 +17,9 @@ type knownLeader struct {
 // IsLeader reports whether this process leads now. It needs no I/O, and is correct right after a pause of the process.
 // A process leads only while it has OnSend, OnStream or a [AttachedNode.WhileLeader] task.
 func (n *AttachedNode) IsLeader() bool {
+	if n.grants.attached().GetIsWorker() {
+		n.warnWithout(&n.leads, workerError("IsLeader").Message)
+	}
 	n.warnWithout(&n.leads, "IsLeader stays false, since this process is no candidate: give OnSend, or call WhileLeader")
 	return n.grants.find(theLeadership) != nil
 }
@@ -54,6 +57,9 @@ func (n *AttachedNode) WhileLeader(ctx context.Context, task func(context.Contex
 
 // leadingError is nil if a process of the node can lead.
 func leadingError(what string, settings *pb.AttachResponse) *Error {
+	if settings.GetIsWorker() {
+		return workerError(what)
+	}
 	if settings.LeaderLock != "" {
 		return nil
 	}

@@ -31,6 +31,7 @@ const (
 	renewing
 	reading
 	finishing
+	detaching
 )
 
 // outageLog logs each outage of the node once, and each kind of refusal or limit once in an outage. An outage lasts

@@ -30,16 +30,23 @@ func (s KeySet) Has(key string) bool {
 }
 
 // notOwned is the grant of a key that the process does not own.
-var notOwned = func() *attachedGrant {
+var notOwned = endedGrant(newError(ErrClaimLost, nil, "this process does not own the key: use SendToOwner"))
+
+func endedGrant(reason *Error) *attachedGrant {
 	ctx, cancel := context.WithCancelCause(context.Background())
-	cancel(newError(ErrClaimLost, nil, "this process does not own the key: use SendToOwner"))
+	cancel(reason)
 	return &attachedGrant{ctx: ctx, cancel: cancel}
-}()
+}
 
 // Owned returns this process's ownership of a key, for [Fence], and whether it owns the key now. It needs no I/O, and is
 // correct right after a pause of the process. A process owns keys only while it has OnKey, a [AttachedNode.WhileOwner]
 // task or an [AttachedNode.ObserveOwned] observer.
+//
+// A worker has the ownership only during a step of the key. At any other time [Held.Err] is [ErrNotSupported].
 func (n *AttachedNode) Owned(key string) (Held, bool) {
+	if n.grants.attached().GetIsWorker() {
+		return n.ownedByStep(key)
+	}
 	n.warnWithout(&n.owns, "Owned stays false, since this process is no candidate: give OnKey, or call WhileOwner or ObserveOwned")
 	if g := n.grants.find(theShardOf(key)); g != nil {
 		return g.held, true
@@ -108,6 +115,9 @@ func (n *AttachedNode) OwnerOf(ctx context.Context, key string) (*MemberStatus, 
 
 // owningError is nil if a process of the node can own keys.
 func owningError(what string, settings *pb.AttachResponse) *Error {
+	if settings.GetIsWorker() {
+		return workerError(what)
+	}
 	if settings.Shards > 0 {
 		return nil
 	}

@@ -68,9 +68,11 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 	a := s.attachment
 	for failures := 0; a.ctx.Err() == nil; failures++ {
 		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
-		_, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
+		failure := a.sendPromptly(func() (any, *Error) {
+			return callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
+		})
 		if failure == nil {
-			a.process.outages.succeed(finishing)
+			a.process.succeed(finishing)
 			return
 		}
 		if half := len(results) / 2; half > 0 && failure.Code == ErrTooLarge {
@@ -82,6 +84,9 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 		a.fail(finishing, failure)
 		if failure.Code == ErrTooLarge {
 			results = withoutReplies(results, failure)
+		}
+		if a.process.retries.isSearching(finishing) {
+			failures = 0
 		}
 		sleep(a.ctx, backoff(failures, initialBackoff, maxBackoff))
 	}

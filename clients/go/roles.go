@@ -32,6 +32,24 @@ func (n *AttachedNode) roleError(r *role, what string) *Error {
 	return r.unsupportedError(what, n.grants.attached())
 }
 
+// unsupportedWork returns an error for each part of the process's work that the node cannot give it.
+func (n *AttachedNode) unsupportedWork(settings *pb.AttachResponse) (failures []*Error) {
+	if settings.GetIsWorker() {
+		if work := n.sidecarWork(); work != "" {
+			return []*Error{workerError(work)}
+		}
+		return nil
+	}
+	check := func(r *role, users string) {
+		if failure := r.unsupportedError(users, settings); failure != nil && r.users.Load() > 0 {
+			failures = append(failures, failure)
+		}
+	}
+	check(&n.leads, "OnSend, OnStream or WhileLeader")
+	check(&n.owns, "KeyStates, OnKey, WhileOwner or ObserveOwned")
+	return failures
+}
+
 // assume gives the process a role until the returned function is called.
 func (n *AttachedNode) assume(r *role) (resign func()) {
 	if r.users.Add(1) == 1 {
@@ -54,6 +72,9 @@ func (n *AttachedNode) warnWithout(r *role, warning string) {
 func (n *AttachedNode) roles(settings *pb.AttachResponse) *pb.ProcessRoles {
 	if n.leaving.Err() != nil {
 		return nil
+	}
+	if settings.GetIsWorker() {
+		return &pb.ProcessRoles{Owns: len(n.states) > 0}
 	}
 	leads := n.leads.users.Load() > 0 && settings.LeaderLock != ""
 	owns := n.owns.users.Load() > 0 && settings.Shards > 0

@@ -56,7 +56,7 @@ type ruleCall struct {
 	Failures, Bytes                     int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 	GraceMs, JobTimeoutMs               milliseconds
-	StreamHandlers                      bool
+	StreamHandlers, IsRefused           bool
 	scriptOptions
 	transferOptions
 }
@@ -128,10 +128,13 @@ type ruleSession struct {
 	wakings map[string]chan struct{}
 }
 
-type lineCounter struct{ atomic.Int64 }
+type lineCounter struct{ lines, warnings atomic.Int64 }
 
 func (c *lineCounter) Write(line []byte) (int, error) {
-	c.Add(1)
+	c.lines.Add(1)
+	if !bytes.Contains(line, []byte(" level=INFO ")) {
+		c.warnings.Add(1)
+	}
 	return len(line), nil
 }
 
@@ -295,7 +298,9 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		data := []byte(cmp.Or(c.Value, "v"))
 		return nil, client.Publish(ctx, c.Key, append(data, bytes.Repeat([]byte(" "), max(0, c.Bytes-len(data)))...))
 	case "logLines":
-		return s.logLines.Load(), nil
+		return s.logLines.lines.Load(), nil
+	case "warnings":
+		return s.logLines.warnings.Load(), nil
 	case "closeMirror":
 		return nil, s.mirror.Load().Close()
 	case "mirroredKeys":
@@ -374,10 +379,19 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		return s.node.IsLeader(), nil
 	case "owned":
 		held, found := s.node.Owned(c.Key)
+		if c.IsRefused {
+			return nil, held.Err()
+		}
 		return valueIf(found, held.Token), nil
 	case "whileLeader":
+		if c.IsRefused {
+			return nil, s.node.WhileLeader(s.ctx, s.task("leading", c, nil))
+		}
 		go s.node.WhileLeader(s.ctx, s.task("leading", c, nil))
 	case "whileOwner":
+		if c.IsRefused {
+			return nil, s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c, nil))
+		}
 		go s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c, nil))
 	case "whileLocked":
 		ctx, end := context.WithCancel(s.program.tasks)

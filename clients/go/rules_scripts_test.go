@@ -20,6 +20,7 @@ type scriptOptions struct {
 	OnAlarm        *string
 	AlarmTimeoutMs milliseconds
 	PlainHandlers  bool
+	Counters       bool
 }
 
 type scriptGame struct {
@@ -52,6 +53,9 @@ func (o scriptOptions) addHandlersTo(config *hedgerow.AttachConfig) {
 	config.KeyStates = hedgerow.KeyStates{}
 	for _, prefix := range o.KeyStates {
 		config.KeyStates[prefix] = games
+	}
+	if o.Counters {
+		config.Actors = hedgerow.Actors{scriptCounters}
 	}
 	if o.PlainHandlers {
 		config.OnKey, config.OnSend, config.OnBroadcast = runPlainScript, runPlainScript, runPlainScript
@@ -88,6 +92,11 @@ func runStepScript(ctx context.Context, game *scriptGame, script []byte, step *h
 			step.CancelAlarm()
 		case "delete":
 			step.Delete()
+		case "fence":
+			held, _ := step.Node.Owned(step.Key)
+			if _, err := step.Node.Put(ctx, "k", "v", hedgerow.Fence(held)); err != nil {
+				return nil, err
+			}
 		case "wait":
 			<-ctx.Done()
 		case "show":
@@ -115,3 +124,15 @@ func runCommonWord(ctx context.Context, word string, node *hedgerow.AttachedNode
 	}
 	return scriptedWork{client: node.Client}.runWord(ctx, word)
 }
+
+const (
+	addToCounter hedgerow.Action0[scriptBoard] = "add"
+	resetCounter hedgerow.Action0[scriptBoard] = "reset"
+)
+
+var scriptCounters = hedgerow.ActorHandlers[scriptBoard]{
+	Actor:   hedgerow.Actor[scriptBoard]{Prefix: "counters/"},
+	Methods: hedgerow.Methods[scriptBoard]{addToCounter.Handle(doNothing), resetCounter.Handle(doNothing)},
+}
+
+func doNothing(*scriptBoard, context.Context, *hedgerow.Step) error { return nil }

@@ -19,10 +19,14 @@ func isWatch(request *http.Request) bool {
 }
 
 // openWatch sends a request that ends when the node is silent for watchIdleTimeout, or for the lease of an attachment.
+// A worker's stream has workerIdleTimeout.
 func (e *endpoint) openWatch(request *http.Request) (*http.Response, error) {
 	timeout := watchIdleTimeout
 	if attachment := e.attachment.Load(); attachment != nil && strings.HasSuffix(request.URL.Path, "/WatchAttachment") {
 		timeout = attachment.Lease.AsDuration()
+		if attachment.GetIsWorker() {
+			timeout = workerIdleTimeout
+		}
 	}
 	ctx, cancel := context.WithCancelCause(request.Context())
 	silence := &silenceTimer{timeout: timeout}

@@ -72,7 +72,7 @@ func (handlers stateHandlers) declaration() *pb.StateHandlers {
 func (h *stateHandler) declaration(prefix string) *pb.StateHandler {
 	return &pb.StateHandler{
 		Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: ceilMilliseconds(h.alarmTimeout), NamedAlarms: h.namedAlarms,
-		MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version,
+		MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version, Methods: h.methods,
 	}
 }
 

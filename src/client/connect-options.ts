@@ -50,8 +50,8 @@ export interface ConnectTls {
 /** An HTTP client with connections of its own. */
 export interface OpenHttp {
   readonly send: HttpClient;
-  /** Gives later requests to this address new connections, which a Service may lead to another pod. Acts at most once a second. */
-  readonly reconnect?: (url: string) => void;
+  /** Gives later requests to this address new connections, which a Service may lead to another pod. By default acts at most once a second. */
+  readonly reconnect?: (url: string, minIntervalMs?: number) => void;
   close(): void;
 }
 

@@ -60,7 +60,7 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
       result && new ResultChecker(name, result),
     ]),
   );
-  const checked = { ...keyState, handleMessage, prefix, results };
+  const checked = { ...keyState, handleMessage, prefix, results, methodNames: [...results.keys()] };
   checkedActors.set(given, checked);
   return checked;
 }

@@ -178,6 +178,8 @@ interface TaskOptions {
   readonly failures?: number;
   /** The task follows this script instead, and notices nothing. Not for `whileOwner`. */
   readonly script?: string;
+  /** The call must fail. Go's runner then waits for it, since a task that is accepted blocks there. */
+  readonly isRefused?: true;
 }
 
 /** Handlers of `attach` that follow the script in their message. README.md lists the words. */
@@ -189,6 +191,8 @@ export interface ScriptOptions {
   readonly alarmTimeoutMs?: number;
   /** Adds handlers of keys, of send and of broadcasts. Each replies "plain". */
   readonly plainHandlers?: true;
+  /** Adds an actor for `counters/`, with the methods `add` and `reset`. */
+  readonly counters?: true;
 }
 
 /** The public calls that each runner makes. A write returns its version. */
@@ -231,6 +235,8 @@ export type Call = { readonly timeoutMs?: number } &
       }
     /** Returns the number of lines that the client has logged above the level debug. */
     | { readonly call: "logLines" }
+    /** The same for the lines above the level info. */
+    | { readonly call: "warnings" }
     | { readonly call: "closeMirror" }
     /** Returns the mirror's keys, sorted and separated by spaces. */
     | { readonly call: "mirroredKeys" }
@@ -306,7 +312,7 @@ export type Call = { readonly timeoutMs?: number } &
     /** Later calls go to a client with that option. Go has none. */
     | { readonly call: "closeOnSignal" }
     /** Returns the token, or null. */
-    | { readonly call: "owned"; readonly key: string }
+    | { readonly call: "owned"; readonly key: string; readonly isRefused?: true }
     | (TaskOptions & { readonly call: "whileLeader" })
     | (TaskOptions & { readonly call: "whileOwner"; readonly key: string })
     | (TaskOptions & { readonly call: "whileLocked"; readonly name: string })

@@ -792,6 +792,48 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "publishedMessageOverhead",
     },
   ],
+  workers: [
+    {
+      what: "time until a result or Detach is sent again",
+      ms: 250,
+      why: "A key waits for its result, and a healthy node responds from its memory.",
+      typescript: "worker-retries.ts SLOW_RESULT_MS",
+      python: "worker_retries.py SLOW_RESULT",
+      go: "slowResultTime",
+    },
+    {
+      what: "time for Attach or a stream's first response, before another node is tried",
+      ms: 500,
+      why: "These may need a new connection, and all workers of a stopping node come together.",
+      typescript: "worker-retries.ts SLOW_OPENING_MS",
+      python: "worker_retries.py SLOW_OPENING",
+      go: "slowOpeningTime",
+    },
+    {
+      what: "silence after which the stream is replaced",
+      ms: 2_000,
+      why: "Heartbeats come each second, and steps wait in a stream that passes through a paused node.",
+      typescript: "worker-retries.ts WORKER_IDLE_MS",
+      python: "worker_retries.py WORKER_IDLE_TIMEOUT",
+      go: "workerIdleTimeout",
+    },
+    {
+      what: "time for retries before a failure is reported",
+      ms: 3_000,
+      why: "About thirty connections find the one node that has the flag, and a wrong setup still fails soon.",
+      typescript: "worker-retries.ts PATIENCE_MS",
+      python: "worker_retries.py _PATIENCE",
+      go: "workerPatience",
+    },
+    {
+      what: "minimum time between two reconnects after misrouted calls",
+      ms: 100,
+      why: "Behind a Service only a new connection reaches another node, and the grant lasts a few seconds.",
+      typescript: "worker-retries.ts MISROUTED_RECONNECT_MS",
+      python: "worker_retries.py _MISROUTED_RECONNECT_INTERVAL",
+      go: "misroutedReconnectInterval",
+    },
+  ],
   "attached processes": [
     {
       what: "default wait for a starting node",

@@ -45,6 +45,7 @@ import { WAITING_STREAMS } from "./cases/waiting-streams.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { WATCH_STARTS } from "./cases/watch-starts.ts";
 import { WATCHES } from "./cases/watches.ts";
+import { WORKERS } from "./cases/workers.ts";
 import { ENDINGS, resultIn } from "./ending-results.ts";
 import { CELLS, playEnding } from "./endings.ts";
 import { chosenRelease, type ClientName } from "./runner-commands.ts";
@@ -84,6 +85,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "grants of an attached process": ATTACHED_GRANTS,
   "handlers of an attached process": HANDLERS,
   "steps of an attached process": STEPS,
+  workers: WORKERS,
   "erasure of actors": ACTOR_ERASURE,
   rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,

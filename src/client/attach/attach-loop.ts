@@ -10,6 +10,7 @@ import type { AttachmentCalls } from "./attachment-calls.ts";
 import type { MemberSteps } from "./delivery-runner.ts";
 import type { OutageLog } from "./outage-log.ts";
 import { REFUSAL_PAUSE_MS, retryPause } from "./retry-pause.ts";
+import { isMisrouted, SLOW_OPENING_MS, type WorkerRetries } from "./worker-retries.ts";
 
 /** Default milliseconds that `start` waits for the node. In a pod the node may start long after the service. */
 const WAIT_MS = 60_000;
@@ -26,6 +27,9 @@ export interface AttachLoopOptions {
   /** The handlers of states; undefined if the process has none. */
   readonly steps: MemberSteps | undefined;
   readonly handlesStreams: boolean;
+  /** Whether the process has handlers of states and no others, as a worker has. */
+  readonly mayBeWorker: boolean;
+  readonly retries: WorkerRetries;
   /** Aborts when the process begins to close, and ends the loop. */
   readonly closing: AbortSignal;
   /** Runs an attachment. Resolves when it has ended, and its grants are no longer in use. */
@@ -41,6 +45,8 @@ export class AttachLoop {
   #lastFailure: HedgerowError | null = null;
   /** Whether the node has named a retry delay, as it does while it waits for its database. That renews the default wait. */
   #isAskedToWait = false;
+  /** Stays true once a node has made the process a worker. */
+  #isWorker = false;
 
   constructor(private readonly options: AttachLoopOptions) {}
 
@@ -75,6 +81,7 @@ export class AttachLoop {
   onStreamOpened(): void {
     this.#program = "running";
     this.#opened.resolve();
+    this.options.retries.onSuccess("attach");
   }
 
   /** Called if the node can never run some work of the process. `problem` is the line for the log. */
@@ -85,10 +92,28 @@ export class AttachLoop {
 
   /** Called when a call of the attachment has failed. */
   onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
-    const { closing, logger, outages } = this.options;
+    const { closing, logger } = this.options;
     const error = withOlderReleaseFix(HedgerowError.from(thrown));
     this.#lastFailure = error;
     this.#isAskedToWait ||= asksToWait(error);
+    if (closing.aborted || !this.#tolerates(method, error)) this.#report(method, error);
+    else if (error.code === "claim_lost")
+      logger.info("the worker's attachment has ended: attaching again", errorFields(error));
+    else logger.debug("a call has failed: trying again", { method, ...errorFields(error) });
+  }
+
+  /** Whether another node behind the address may serve the call, so that the failure is not reported yet. */
+  #tolerates(method: keyof AttachmentCalls, error: HedgerowError): boolean {
+    const { retries, mayBeWorker } = this.options;
+    // The search for an attachment lasts until one has a stream.
+    if (this.#isWorker)
+      return retries.tolerates(error.code === "claim_lost" ? "attach" : method, error);
+    const isStarting = method === "attach" || !this.isProgramRunning;
+    return mayBeWorker && isStarting && isMisrouted(error) && retries.tolerates("attach", error);
+  }
+
+  #report(method: keyof AttachmentCalls, error: HedgerowError): void {
+    const { closing, logger, outages } = this.options;
     if (closing.aborted)
       logger.debug("a call has failed while closing", { method, ...errorFields(error) });
     else if (this.isProgramRunning || isTemporary(error)) outages.failed(method, error);
@@ -96,42 +121,66 @@ export class AttachLoop {
   }
 
   async #stayAttached(): Promise<void> {
-    const { runtime, closing: signal, outages, serve } = this.options;
+    const { runtime, closing: signal, outages, retries, serve } = this.options;
     for (let failures = 0; !signal.aborted; failures++) {
       const began = runtime.clock.now();
       let isRefused = false;
       try {
         const node = await this.#attach();
-        if (!signal.aborted) await serve(node);
+        isRefused = node === null;
+        if (node !== null && !signal.aborted) await serve(node);
         // An attachment that has lasted ends the back-off.
         if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
       } catch (error) {
-        isRefused = !isTemporary(HedgerowError.from(error));
         this.onFailure("attach", error);
+        if (retries.isSearching("attach")) failures = 0;
+        else isRefused = !isTemporary(HedgerowError.from(error));
       }
       outages.awaitStream();
       await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
     }
   }
 
-  /** Refuses a node that has ignored the handlers of states or lacks streams, before any renewal could offer it a role. */
-  async #attach(): Promise<AttachResponse> {
-    const { calls, process, steps, handlesStreams, logger, closing: signal } = this.options;
+  /** Returns null for a node that has ignored the handlers of states or lacks streams, before any renewal could offer it a role. */
+  async #attach(): Promise<AttachResponse | null> {
+    const {
+      calls,
+      process,
+      steps,
+      handlesStreams,
+      retries,
+      logger,
+      closing: signal,
+    } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
     // No caller would get a refusal of one handler, and it would stop the others.
     const partial = this.isProgramRunning && { allowsUnserved: true };
     const states = steps && { stateHandlers: stateHandlersOf(steps), ...partial };
-    const node = await calls.attach({ process, ...states }, call);
-    const problem = ignoredOptionOf(node, steps, handlesStreams);
+    const send = () => calls.attach({ process, knowsWorkers: true, ...states }, call);
+    const detach = ({ attachment }: AttachResponse) =>
+      calls.detach({ attachment }, call).catch((error: unknown) => {
+        logger.debug("an unused attachment is left to expire", errorFields(error));
+      });
+    const node = await (this.#isWorker ? retries.race(SLOW_OPENING_MS, send, detach) : send());
+    if (this.#isWorker && node.isWorker !== true) {
+      await detach(node);
+      const fix = "give all nodes --workers, or restart the process";
+      const problem = `this process is a worker, but ${node.name} takes none`;
+      throw new HedgerowError("not_supported", `attach: ${problem}: ${fix}`);
+    }
+    this.#isWorker = node.isWorker === true;
+    retries.onAttached();
+    const problem = this.#isWorker ? null : ignoredOptionOf(node, steps, handlesStreams);
     if (problem === null) return node;
-    await calls.detach({ attachment: node.attachment }, call).catch((error: unknown) => {
-      logger.debug("an unused attachment is left to expire", errorFields(error));
-    });
-    throw new HedgerowError("not_supported", `attach: ${problem}: update the node`);
+    await detach(node);
+    const refusal = new HedgerowError("not_supported", `attach: ${problem}: update the node`);
+    this.#report("attach", refusal);
+    return null;
   }
 
   #noNodeError(waitMs: number): HedgerowError {
     const cause = this.#lastFailure ?? undefined;
+    if (cause !== undefined && isMisrouted(cause)) return cause;
     if (cause !== undefined && asksToWait(cause))
       return new HedgerowError(
         "unavailable",
@@ -176,6 +225,7 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
       ...(attempts !== Infinity && { attempts }),
       ...times,
     }));
+    const methods = steps.methodsOf?.(prefix);
     return {
       prefix,
       handlesAlarm: timeoutMs !== null,
@@ -183,6 +233,7 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
       version: version === 1 ? 0 : version, // 0 means 1
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
       ...(named.length > 0 && { namedAlarms: { handlers: named } }),
+      ...(methods && { methods: { names: [...methods] } }),
     };
   });
   return { handlers };

@@ -56,6 +56,7 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
       handlers: handlersWithNode(handlers, this, this.parts),
       process: platform.worker || "client",
       calls: attachmentCallsOf(calls, shortcut ?? null),
+      reconnect: (minIntervalMs) => calls.addresses.reconnect(calls.currentUrl, minIntervalMs),
     });
   }
 

@@ -22,14 +22,22 @@ import type { AttachmentCalls } from "./attachment-calls.ts";
 import { DeliveryRunner, type MemberHandlers } from "./delivery-runner.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
-import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
+import {
+  OfferedRoles,
+  roleError,
+  type RoleName,
+  sidecarHandlerOf,
+  workerError,
+} from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
 import { ProcessReadiness } from "./process-readiness.ts";
+import { type Reconnect, WorkerRetries } from "./worker-retries.ts";
 
 /** Maximum milliseconds that `close` waits for handlers and tasks. Docker kills a container after 10 s. */
 const CLOSE_WORK_MS = 5_000;
 /** Maximum milliseconds that `close` waits for running handlers before it aborts them. So a planned stop fails no quick message. */
 const DRAIN_MS = 500;
+const WORKER_PROBLEM = "a worker runs only actors and keyStates";
 
 export interface AttachedMemberOptions {
   readonly runtime: Runtime;
@@ -40,6 +48,8 @@ export interface AttachedMemberOptions {
   readonly process: string;
   /** Runs the handlers. Default: no handler awaits `close`. */
   readonly work?: ProgramWork;
+  /** Default: the calls have no connections. */
+  readonly reconnect?: Reconnect;
 }
 
 /**
@@ -55,6 +65,7 @@ export class AttachedMember {
   readonly #memberObservers: MemberObservers<MemberInfo>;
   readonly #outages: OutageLog;
   readonly #readiness: ProcessReadiness;
+  readonly #retries: WorkerRetries;
   readonly #loop: AttachLoop;
   /** All running handlers and tasks. */
   readonly #work = new CallGate();
@@ -94,6 +105,7 @@ export class AttachedMember {
     );
     this.#outages = new OutageLog(logger);
     this.#readiness = new ProcessReadiness(logger);
+    this.#retries = new WorkerRetries(runtime.clock, options.reconnect);
     this.#loop = new AttachLoop({
       runtime,
       logger,
@@ -102,6 +114,8 @@ export class AttachedMember {
       process,
       steps: handlers.steps,
       handlesStreams: (handlers.onStream ?? handlers.onStreamBroadcast) !== undefined,
+      mayBeWorker: handlers.steps !== undefined && sidecarHandlerOf(handlers) === undefined,
+      retries: this.#retries,
       closing: this.#closing.signal,
       serve: (node) => this.#serve(node),
     });
@@ -149,12 +163,20 @@ export class AttachedMember {
   }
 
   get isLeader(): boolean {
-    this.#roles.warnUnlessOffered("leads");
+    const warning = this.node?.isWorker ? workerError("isLeader").message : undefined;
+    this.#roles.warnUnlessOffered("leads", warning);
     return this.#held(LEADERSHIP) !== null;
   }
 
   owned(key: string): OwnedKey | null {
     checkKey(key);
+    const { node } = this;
+    if (node?.isWorker) {
+      const owned = this.#deliveries.ownedByStep(key, node.shardLockPrefix + this.#shardOf(key));
+      if (owned !== undefined) return owned;
+      this.#checkRole("owned, outside a step of that key,", "owns");
+      return null;
+    }
     this.#checkRole("owned", "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));
@@ -232,13 +254,14 @@ export class AttachedMember {
     const unsupported = this.#roles.unsupportedError(node);
     if (unsupported !== null) {
       const problem = this.node ? "the node has other flags now" : "the node lacks a flag";
-      this.#loop.onUnsupported(problem, unsupported);
+      this.#loop.onUnsupported(node.isWorker ? WORKER_PROBLEM : problem, unsupported);
     }
     this.#taskFailures = noFailures();
     const attachment = new ClientAttachment({
       runtime,
       calls,
       node,
+      worker: node.isWorker ? this.#retries : null,
       ready: this.#ready.promise,
       roles: () => this.#roles.offerTo(node),
       taskFailures: () => ({
@@ -262,7 +285,10 @@ export class AttachedMember {
         this.#loop.onStreamOpened();
       },
       onGap: () => this.#notifyGap(),
-      onSuccess: (method) => this.#outages.succeeded(method),
+      onSuccess: (method) => {
+        this.#retries.onSuccess(method);
+        this.#outages.succeeded(method);
+      },
       onFailure: (method, error) => this.#loop.onFailure(method, error),
     });
     this.#attachment = attachment;
@@ -280,7 +306,8 @@ export class AttachedMember {
     if (error === null) return;
     if (!this.#isInBackground) throw error;
     this.#loggedRoles.add(role);
-    this.options.logger.error("the node lacks a flag", errorFields(error));
+    const problem = this.node.isWorker ? WORKER_PROBLEM : "the node lacks a flag";
+    this.options.logger.error(problem, errorFields(error));
   }
 
   #held(shard: number): ClientGrant | null {

@@ -1,6 +1,7 @@
 import { create, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Calls } from "../transport/calls.ts";
+import type { WorkerRetries } from "./worker-retries.ts";
 
 type Methods = typeof HedgerowService.method;
 type RequestOf<Name extends keyof Methods> = MessageInitShape<Methods[Name]["input"]>;
@@ -63,6 +64,8 @@ export interface AttachmentLink {
   readonly leaseMs: number;
   /** Aborts when the attachment has ended. */
   readonly signal: AbortSignal;
+  /** Null unless the process is a worker. */
+  readonly worker: WorkerRetries | null;
   onSuccess(method: keyof AttachmentCalls): void;
   onFailure(method: keyof AttachmentCalls, error: unknown): void;
 }

@@ -5,6 +5,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { type GrantTable, leaseMsOf } from "./grant-table.ts";
+import { PAUSE_MS } from "./retry-pause.ts";
 
 /** Minimum milliseconds between two renewals without a change. A response without `renew_after` must not cause a busy loop. */
 const MIN_RENEW_AFTER_MS = 10;
@@ -38,10 +39,14 @@ export class AttachmentRenewer {
   #renewAfterMs: number;
   #timer: Timer | null = null;
   #leader = "";
-  #expiresAt = Number.NEGATIVE_INFINITY;
+  /** The attachment lasts at least until this time. */
+  #expiresAt: number;
+  /** Sequence of the newest request whose response is applied. */
+  #applied = 0n;
 
   constructor(private readonly options: AttachmentRenewerOptions) {
     this.#renewAfterMs = options.link.leaseMs / 4;
+    this.#expiresAt = options.clock.now() + options.link.leaseMs;
     onAbort(options.link.signal, () => this.#timer?.cancel());
   }
 
@@ -67,7 +72,10 @@ export class AttachmentRenewer {
 
   async #renew(): Promise<void> {
     const { clock, link, grants, roles, taskFailures, onRenewed } = this.options;
-    const { id: attachment, leaseMs, signal } = link;
+    const { id: attachment, leaseMs, signal, worker } = link;
+    if (worker !== null && clock.now() >= this.#expiresAt)
+      return link.onFailure("renewAttachment", notRenewedError());
+    if (this.#isWaiting) worker?.reconnect();
     const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();
@@ -80,6 +88,7 @@ export class AttachmentRenewer {
         signal,
       });
       if (signal.aborted || !grants.apply(sequence, sentAt, response)) return;
+      this.#applied = sequence;
       this.#leader = response.leader;
       this.#expiresAt = sentAt + leaseMs;
       this.#renewAfterMs = Math.max(MIN_RENEW_AFTER_MS, leaseMsOf(response.renewAfter));
@@ -87,10 +96,20 @@ export class AttachmentRenewer {
       link.onSuccess("renewAttachment");
       onRenewed(response.unserved ?? "");
     } catch (error) {
-      if (!HedgerowError.is(error, "conflict")) link.onFailure("renewAttachment", error);
+      const isOvertaken = worker !== null && sequence < this.#applied;
+      if (isOvertaken || HedgerowError.is(error, "conflict")) return;
+      link.onFailure("renewAttachment", error);
+      if (sequence === this.#sequence && worker?.isSearching("renewAttachment"))
+        this.#renewIn(PAUSE_MS.first);
     } finally {
       if (sequence === this.#sequence) this.#isWaiting = false;
       if (this.#needed > this.#sequence) this.#renewIn(0);
     }
   }
+}
+
+/** A worker's home may be paused, and the other nodes then cannot say that the attachment has ended. */
+function notRenewedError(): HedgerowError {
+  const problem = "no renewal has succeeded for a lease";
+  return new HedgerowError("claim_lost", `${problem}: check the nodes and the network`);
 }

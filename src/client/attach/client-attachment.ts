@@ -16,6 +16,7 @@ import type { OpenDelivery } from "./delivery-runner.ts";
 import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
 import { type HandlerResult, ResultSender } from "./result-sender.ts";
 import { retryPause } from "./retry-pause.ts";
+import { SLOW_OPENING_MS, SLOW_RESULT_MS, WORKER_IDLE_MS } from "./worker-retries.ts";
 
 /** Milliseconds for the last results and `Detach` together. If they fail, the node only waits for the granted time. */
 const DETACH_MS = 2_000;
@@ -24,7 +25,7 @@ export interface ClientAttachmentOptions
   extends
     Pick<GrantTableOptions, "onGained" | "onLost" | "onExpired">,
     Pick<AttachmentRenewerOptions, "roles" | "taskFailures" | "onRenewed">,
-    Pick<AttachmentLink, "calls" | "onSuccess" | "onFailure"> {
+    Pick<AttachmentLink, "calls" | "worker" | "onSuccess" | "onFailure"> {
   readonly runtime: Runtime;
   readonly node: AttachResponse;
   /** Resolves when the program's handlers may run. */
@@ -64,6 +65,7 @@ export class ClientAttachment {
       calls,
       id: node.attachment,
       leaseMs: leaseMsOf(node.lease),
+      worker: options.worker,
       onSuccess,
       signal: this.#end.signal,
       onFailure: (method, error) => this.#fail(method, error),
@@ -112,15 +114,27 @@ export class ClientAttachment {
 
   /** Ends the attachment. Call it when no grant is in use, since it confirms the end of all. */
   async detach(reason: HedgerowError): Promise<void> {
-    const { calls, id: attachment, signal } = this.#link;
-    using operation = new Operation(this.options.runtime.clock, "detach", {}, DETACH_MS);
+    const { runtime, onFailure } = this.options;
+    const { calls, id: attachment, signal, worker } = this.#link;
+    using operation = new Operation(runtime.clock, "detach", {}, DETACH_MS);
     this.#streamEnd.abort(reason);
     await this.#results.flushed(DETACH_MS / 2);
     if (signal.aborted) return;
-    const call = { timeoutMs: operation.remainingMs(), signal: operation.signal };
-    await calls
-      .detach({ attachment, received: this.#received }, call)
-      .catch((error: unknown) => this.options.onFailure("detach", error));
+    const request = { attachment, received: this.#received };
+    const send = () =>
+      calls.detach(request, { timeoutMs: operation.remainingMs(), signal: operation.signal });
+    while (operation.ended === null) {
+      try {
+        await (worker?.race(SLOW_RESULT_MS, send) ?? send());
+        break;
+      } catch (error) {
+        onFailure("detach", error);
+        const isOver = HedgerowError.is(error, "claim_lost");
+        if (isOver || !worker?.tolerates("detach", HedgerowError.from(error))) break;
+      }
+      await retryPause(runtime, 0, operation.signal);
+    }
+    operation.abandon(); // ends a slow request
     this.#end.abort(reason);
   }
 
@@ -130,6 +144,7 @@ export class ClientAttachment {
     if (blockedMs > 0) this.options.onBlocked(HedgerowError.from(error), blockedMs);
     else this.options.onFailure(method, error);
     if (!HedgerowError.is(error, "claim_lost", "wrong_node")) return;
+    if (error.code === "wrong_node" && this.#link.worker !== null) return;
     const cause = blockedMs > 0 ? blockedText(blockedMs) : error.message;
     const reason = new HedgerowError("claim_lost", `the attachment is lost: ${cause}`);
     this.#end.abort(reason);
@@ -149,18 +164,26 @@ export class ClientAttachment {
   /** Reads one stream after another. Each continues after the last received delivery, and its end is a gap in the broadcasts. */
   async #watch(): Promise<void> {
     const { runtime, ready, onMembers, onStreamOpened, onGap } = this.options;
-    const { calls, id: attachment, leaseMs: idleMs, onSuccess } = this.#link;
+    const { calls, id: attachment, leaseMs, worker, onSuccess } = this.#link;
     const { signal } = this.#streamEnd;
+    const idleMs = worker === null ? leaseMs : WORKER_IDLE_MS;
+    let openingMs = SLOW_OPENING_MS;
     this.#isWatching = true;
     for (let sequence = 1n, failures = 0; !signal.aborted; sequence++, failures++) {
       let isOpen = false;
+      // A later stream replaces an earlier one at the node, so a worker ends a slow opening instead of waiting beside it.
+      using stream = new Operation(runtime.clock, "stream", { signal }, Infinity);
+      const opening =
+        worker && runtime.clock.schedule(openingMs, () => stream.cancel(slowOpeningError()));
       try {
         const request = { attachment, received: this.#received, sequence };
-        for await (const response of calls.watchAttachment(request, { idleMs, signal })) {
+        const call = { idleMs, signal: stream.signal };
+        for await (const response of calls.watchAttachment(request, call)) {
           if (signal.aborted) break;
           if (response.members.length > 0) onMembers(response.members);
           if (!isOpen) {
             [isOpen, failures] = [true, 0];
+            opening?.cancel();
             onSuccess("watchAttachment");
             onStreamOpened();
             await ready;
@@ -170,7 +193,10 @@ export class ClientAttachment {
       } catch (error) {
         if (!signal.aborted) this.#fail("watchAttachment", error);
       }
+      opening?.cancel();
+      openingMs = isOpen ? SLOW_OPENING_MS : Math.min(2 * openingMs, idleMs);
       if (isOpen) onGap();
+      if (worker?.isSearching("watchAttachment")) failures = 0;
       await retryPause(runtime, failures, signal);
     }
   }
@@ -202,6 +228,13 @@ export class ClientAttachment {
       maxReplyBytes: this.node.maxMessageBytes,
     });
     this.#open.delete(number);
-    this.#results.add({ number, ...result });
+    const hasFailed = this.#link.worker !== null && result.result.case === "failure";
+    const cause = hasFailed && { wasInterrupted: grant?.signal.aborted === true };
+    this.#results.add({ number, ...result, ...cause });
   }
+}
+
+function slowOpeningError(): HedgerowError {
+  const problem = "the attachment's stream has not opened in time";
+  return new HedgerowError("timeout", `${problem}: check the nodes, and let a proxy not buffer it`);
 }

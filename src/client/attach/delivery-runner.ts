@@ -7,7 +7,7 @@ import type { OwnedKey } from "../../api/owners.ts";
 import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
+import { HedgerowError, messageOf, type Rejected, rejectionIn } from "../../errors.ts";
 import {
   type Delivery,
   DeliveryKind,
@@ -36,7 +36,8 @@ const MAX_FAILURE_CHARACTERS = 500;
 export type MemberSteps = Pick<
   KeyStateRunner,
   "prefixes" | "versionOf" | "alarmTimeoutMs" | "namedAlarms" | "maxConcurrentAlarms" | "run"
->;
+> &
+  Partial<Pick<KeyStateRunner, "methodsOf">>;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
 export interface MemberHandlers {
@@ -62,9 +63,15 @@ export interface OpenDelivery {
 }
 
 interface HandlerRun {
-  readonly callers: string;
+  readonly runner: DeliveryRunner;
+  readonly open: OpenDelivery;
   hasEnded: boolean;
+  /** Whether `ownedByStep` has returned the step's fence. */
+  hasFence: boolean;
 }
+
+/** All runners share it. Before Node 24, each further context would slow every promise of the process. */
+const RUNNING = new AsyncContext<HandlerRun>();
 
 const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {
   [DeliveryKind.SEND]: "onSend",
@@ -84,7 +91,8 @@ const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
  */
 export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
-  readonly #running = new AsyncContext<HandlerRun>();
+  /** The running steps of a worker by key. */
+  readonly #workerSteps = new Map<string, HandlerRun>();
   readonly #handling = new CallGate();
   readonly #pacer: HandlerPacer;
   #isStopped = false;
@@ -101,8 +109,30 @@ export class DeliveryRunner {
 
   /** The callers of a message that the running code sends; undefined outside of handlers. */
   get callers(): string | undefined {
-    const run = this.#running.current;
-    return run?.hasEnded === false ? run.callers : undefined;
+    const run = RUNNING.current;
+    return run?.runner === this && !run.hasEnded ? run.open.delivery.callers : undefined;
+  }
+
+  /**
+   * The fence of the key's owner, while this worker runs a step of the key. `lockName` names the key's shard. Returns null
+   * if the step's signal has aborted, and undefined without a step.
+   */
+  ownedByStep(key: string, lockName: string): OwnedKey | null | undefined {
+    const run = this.#workerSteps.get(key);
+    if (run === undefined) return undefined;
+    const { delivery, grant, operation } = run.open;
+    const signal = checkOnRead(operation.signal, () => grant?.signal.aborted);
+    if (signal.aborted) return null;
+    run.hasFence = true;
+    return {
+      key,
+      name: lockName,
+      token: delivery.ownerToken ?? "",
+      signal,
+      get heldForMs() {
+        return signal.aborted ? 0 : Math.min(grant?.heldForMs ?? 0, operation.remainingMs());
+      },
+    };
   }
 
   /** Refuses all deliveries whose handlers have not begun. Returns null if none runs; else waits up to `boundMs` for their end. */
@@ -115,7 +145,7 @@ export class DeliveryRunner {
   async run(open: OpenDelivery): Promise<HandlerResult> {
     const { delivery, grant, operation, maxReplyBytes } = open;
     const { kind, key, callers, step, stream } = delivery;
-    const run: HandlerRun = { callers, hasEnded: false };
+    const run: HandlerRun = { runner: this, open, hasEnded: false, hasFence: false };
     const handle = this.#handlerOf(open, run);
     if (handle === undefined) return REFUSED;
     using turn = await this.#turnOf(kind === DeliveryKind.KEY ? key : null, operation);
@@ -127,7 +157,8 @@ export class DeliveryRunner {
       const begin = () => inProgramTrace(delivery, handle);
       const returned = await this.#pacer.run(isAttempt(step) ? step.prefix : null, () => {
         if (this.#isStopped || !isWanted(open)) return REFUSED;
-        return callers === "" ? begin() : this.#running.run(run, begin);
+        if (delivery.ownerToken) this.#workerSteps.set(key, run);
+        return callers === "" ? begin() : RUNNING.run(run, begin);
       });
       if (returned === REFUSED) return REFUSED;
       if (step !== undefined) return stepResult(open, returned as StepOutcome);
@@ -140,6 +171,8 @@ export class DeliveryRunner {
       return failureResult(error);
     } finally {
       run.hasEnded = true;
+      if (delivery.ownerToken) this.#workerSteps.delete(key);
+      if (run.hasFence) operation.cancel(new HedgerowError("moved", "the worker's step has ended"));
       for (const leave of leaves) leave?.();
     }
   }

@@ -16,6 +16,15 @@ const UNSUPPORTED: Readonly<Record<RoleName, string>> = {
   owns: "keys have no owners: start the nodes with --shards, such as 251",
 };
 
+/** The handlers that a worker cannot have. */
+const SIDECAR_HANDLERS = [
+  "onSend",
+  "onBroadcast",
+  "onKey",
+  "onStream",
+  "onStreamBroadcast",
+] as const;
+
 /** The work that an attached process offers to its node. It offers a role while it has a handler, task or observer for it. */
 export class OfferedRoles {
   /** Number of handlers, tasks and observers for each role. */
@@ -35,6 +44,10 @@ export class OfferedRoles {
   /** The roles of a renewal. Omits those that the node lacks, as after its restart with other flags. */
   offerTo(node: AttachResponse): RenewalRoles {
     const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey } = this.handlers;
+    if (node.isWorker) {
+      const owns = !this.#isWithdrawn && this.handlers.steps !== undefined;
+      return { leads: false, handlesSend: false, owns, handlesKey: false, handlesBroadcast: false };
+    }
     const offers = (role: RoleName) =>
       !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
     const [leads, owns] = [offers("leads"), offers("owns")];
@@ -53,9 +66,20 @@ export class OfferedRoles {
 
   /** `not_supported` if some work of the process can never run at this node; else null. */
   unsupportedError(node: AttachResponse): HedgerowError | null {
+    if (node.isWorker) {
+      const work = sidecarHandlerOf(this.handlers) ?? this.#sidecarTask;
+      return work === undefined ? null : workerError(`attach: ${work}`);
+    }
     const roles = ["leads", "owns"] as const;
     const role = roles.find((each) => this.#users[each] > 0 && !supports(node, each));
     return role === undefined ? null : unsupportedRoleError("attach", role);
+  }
+
+  /** Names the tasks or observers of a process without SIDECAR_HANDLERS; undefined if it has none. */
+  get #sidecarTask(): string | undefined {
+    if (this.#users.leads > 0) return "whileLeader";
+    const hasTask = this.#users.owns > (this.handlers.steps ? 1 : 0);
+    return hasTask ? "whileOwner or observeOwned" : undefined;
   }
 
   /** Offers a role for a task or observer. The returned function calls `end`, and withdraws this offer. */
@@ -71,10 +95,10 @@ export class OfferedRoles {
   }
 
   /** Warns once if the program asks for a grant that it can never get. */
-  warnUnlessOffered(role: RoleName): void {
+  warnUnlessOffered(role: RoleName, warning = WITHOUT_ROLE[role]): void {
     if (this.#users[role] > 0 || this.#warned.has(role)) return;
     this.#warned.add(role);
-    this.logger.warn(WITHOUT_ROLE[role]);
+    this.logger.warn(warning);
   }
 
   withdrawAll(): void {
@@ -89,7 +113,19 @@ export function roleError(
   node: AttachResponse,
   role: RoleName,
 ): HedgerowError | null {
+  if (node.isWorker) return workerError(what);
   return supports(node, role) ? null : unsupportedRoleError(what, role);
+}
+
+/** Names a handler that a worker cannot have; undefined if there is none. */
+export function sidecarHandlerOf(handlers: MemberHandlers): string | undefined {
+  return SIDECAR_HANDLERS.find((name) => handlers[name] !== undefined);
+}
+
+export function workerError(what: string): HedgerowError {
+  const problem = `${what} needs a sidecar, but the nodes have --workers`;
+  const fix = "use actors, whileLocked or topics, or attach to a node beside this process";
+  return new HedgerowError("not_supported", `${problem}: ${fix}`);
 }
 
 function leaderHandlersOf({ onSend, onStream }: MemberHandlers): number {

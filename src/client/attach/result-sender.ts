@@ -4,6 +4,7 @@ import type { DeliveryResult, StepChange } from "../../gen/hedgerow/v1/hedgerow_
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { retryPause } from "./retry-pause.ts";
+import { SLOW_RESULT_MS } from "./worker-retries.ts";
 
 /** Maximum requests at once. With two, the node works on one while the other travels, and further results collect. */
 const MAX_IN_FLIGHT = 2;
@@ -15,6 +16,7 @@ const MAX_BYTES = 262_144;
 export interface HandlerResult {
   readonly result: DeliveryResult["result"];
   readonly rejection?: Rejection;
+  readonly wasInterrupted?: boolean;
   readonly change?: Omit<StepChange, "$typeName" | "$unknown">;
 }
 
@@ -67,10 +69,12 @@ export class ResultSender {
 
   async #send(batch: NumberedResult[]): Promise<void> {
     const { link } = this;
-    const { id: attachment, leaseMs: timeoutMs, signal } = link;
+    const { id: attachment, leaseMs: timeoutMs, signal, worker } = link;
     for (let failures = 0, results = batch; !signal.aborted; failures++) {
       try {
-        await link.calls.finishDeliveries({ attachment, results }, { timeoutMs, signal });
+        const send = () =>
+          link.calls.finishDeliveries({ attachment, results }, { timeoutMs, signal });
+        await (worker?.race(SLOW_RESULT_MS, send) ?? send());
         return link.onSuccess("finishDeliveries");
       } catch (error) {
         const isTooLarge = HedgerowError.is(error, "too_large");
@@ -78,6 +82,7 @@ export class ResultSender {
         link.onFailure("finishDeliveries", error);
         if (isTooLarge) results = results.map(withoutReply);
       }
+      if (worker?.isSearching("finishDeliveries")) failures = 0;
       await retryPause(this.runtime, failures, signal);
     }
   }

@@ -2,7 +2,7 @@ import { sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 
 /** Pauses in milliseconds: doubled from the first to the longest, so a restarted node is found within a second. */
-const PAUSE_MS = { first: 50, longest: 1_000 };
+export const PAUSE_MS = { first: 50, longest: 1_000 };
 /** The same after a refused attachment, which only a change of the program or the node can correct. */
 export const REFUSAL_PAUSE_MS = { first: 1_000, longest: 10_000 };
 

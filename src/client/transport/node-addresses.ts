@@ -11,7 +11,7 @@ export class NodeAddresses {
   /** `urls`: HTTP listeners, at least one. `reconnect`: see `OpenHttp`; `fetch` has no such function. */
   constructor(
     readonly urls: readonly string[],
-    readonly reconnect: (url: string) => void = () => {},
+    readonly reconnect: (url: string, minIntervalMs?: number) => void = () => {},
   ) {}
 
   get current(): string {

@@ -45,7 +45,8 @@ export class NodeHttp implements OpenHttp {
     return server.send(request, isStreamed);
   };
 
-  readonly reconnect = (url: string): void => this.#servers.get(originOf(`${url}/`))?.reconnect();
+  readonly reconnect = (url: string, minIntervalMs = MIN_RECONNECT_MS): void =>
+    this.#servers.get(originOf(`${url}/`))?.reconnect(minIntervalMs);
 
   close(): void {
     for (const server of this.#servers.values()) server.close();
@@ -94,8 +95,8 @@ class ServerConnections {
     }
   }
 
-  reconnect(): void {
-    if (this.clock.now() < this.#reconnectedAt + MIN_RECONNECT_MS) return;
+  reconnect(minIntervalMs: number): void {
+    if (this.clock.now() < this.#reconnectedAt + minIntervalMs) return;
     this.#reconnectedAt = this.clock.now();
     this.#pool.retire();
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();

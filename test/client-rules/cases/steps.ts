@@ -374,9 +374,9 @@ const ATTACHING: readonly Case[] = [
     ],
   },
   {
-    name: "at a node without shards, attach fails with the node's fix",
+    name: "at a node without shards, a process that cannot be a worker fails at once, with the node's fix",
     steps: [
-      { call: "attach", keyStates: ["games/"] },
+      { call: "attach", keyStates: ["games/"], plainHandlers: true },
       { request: "Attach", respond: { error: "not_supported", saying: "start it with --shards" } },
       { fails: "not_supported", saying: "--shards", afterMs: 0 },
     ],

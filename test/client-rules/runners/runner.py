@@ -58,6 +58,8 @@ class Call(transfers.Call):
     on_alarm: str | None = None
     alarm_timeout_ms: float | None = None
     plain_handlers: bool = False
+    counters: bool = False
+    is_refused: bool = False
     owner: str | None = None
     sleeps: bool = False
     from_now: bool = False
@@ -66,10 +68,11 @@ class Call(transfers.Call):
 
 
 class LineCounter(logging.Handler):
-    lines = 0
+    lines = warnings = 0
 
-    def emit(self, _: logging.LogRecord) -> None:
+    def emit(self, record: logging.LogRecord) -> None:
         self.lines += 1
+        self.warnings += record.levelno > logging.INFO
 
 
 MIRROR_CALLBACKS: Json = {
@@ -166,6 +169,8 @@ class Session:
                 await result_of(cluster.publish(key, call.value.ljust(call.bytes), timeout=timeout))
             case "logLines":
                 return self._log.lines
+            case "warnings":
+                return self._log.warnings
             case "closeMirror":
                 self._mirror.close()
             case "mirrorIsSynced":
@@ -362,7 +367,8 @@ def script_handlers_of(call: Call) -> Json:
     }
     plain_names = ("on_key", "on_send", "on_broadcast") if call.plain_handlers else ()
     key_states = {prefix: hedgerow.KeyState(scripts.Game, **handlers) for prefix in call.key_states}
-    return {"key_states": key_states, **dict.fromkeys(plain_names, callback_of(on_plain))}
+    actors = [scripts.Counter if USES_THREADS else scripts.AsyncCounter] if call.counters else []
+    return {"key_states": key_states, "actors": actors, **dict.fromkeys(plain_names, callback_of(on_plain))}
 
 
 def key_observer_of(call: Call) -> Callable[..., object]:

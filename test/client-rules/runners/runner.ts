@@ -52,12 +52,13 @@ class Session {
   #mirror!: Mirror;
   /** Each resolves when the consumers of its key, prefix or topic wake. */
   readonly #wakings = new Map<string, PromiseWithResolvers<void>>();
-  #logLines = 0;
+  #infoLines = 0;
+  #warnings = 0;
   readonly #logger: Logger = {
     debug() {},
-    info: () => void this.#logLines++,
-    warn: () => void this.#logLines++,
-    error: () => void this.#logLines++,
+    info: () => void this.#infoLines++,
+    warn: () => void this.#warnings++,
+    error: () => void this.#warnings++,
   };
   readonly #platform: Platform = {
     ...WEB_PLATFORM,
@@ -105,10 +106,10 @@ class Session {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
     const { background, callbacks, onSend, handlerPuts, streamHandlers, ...ofScripts } = more;
-    const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, ...ofWork } = ofScripts;
+    const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, counters, ...ofWork } = ofScripts;
     const { owner, lingerMs = 0, failures, sleeps, fromNow, initial, bytes = 0, ...last } = ofWork;
     const { script, expiryMs, start, pausesMs, takes, metadata, ...ofMembers } = last;
-    const { onlySendTo, skipSelf, graceMs, jobTimeoutMs, ...other } = ofMembers;
+    const { onlySendTo, skipSelf, graceMs, jobTimeoutMs, isRefused, ...other } = ofMembers;
     refuseFields(other);
     const cluster = this.#cluster as AttachedClient & ActorEraser;
     let end = () => {};
@@ -163,7 +164,9 @@ class Session {
       case "publish":
         return cluster.publish(key, value.padEnd(bytes), limits);
       case "logLines":
-        return this.#logLines;
+        return this.#infoLines + this.#warnings;
+      case "warnings":
+        return this.#warnings;
       case "closeMirror":
         return this.#mirror.close();
       case "mirroredKeys":
@@ -359,6 +362,7 @@ class Session {
 
 /** The fields of all calls. Each call uses only its own. */
 interface AllFields extends ScriptOptions, TransferFields {
+  readonly isRefused?: true;
   readonly key: string;
   readonly name: string;
   readonly value?: string;

@@ -35,6 +35,34 @@ class Game:
     moves: list[Move] = field(default_factory=list)
 
 
+@hedgerow.actor("counters/")
+@dataclass
+class Counter:
+    count: int = 0
+
+    @hedgerow.method
+    def add(self, step: hedgerow.Step) -> None:
+        self.count += 1
+
+    @hedgerow.method
+    def reset(self, step: hedgerow.Step) -> None:
+        step.delete()
+
+
+@hedgerow.actor("counters/")
+@dataclass
+class AsyncCounter:
+    count: int = 0
+
+    @hedgerow.method
+    async def add(self, step: hedgerow.Step[asyncio.Event]) -> None:
+        self.count += 1
+
+    @hedgerow.method
+    async def reset(self, step: hedgerow.Step[asyncio.Event]) -> None:
+        step.delete()
+
+
 async def run_plain(script: str, message: Any, result_of: ResultOf) -> str:
     for word in script.split():
         await _run_common_word(word, message, result_of)
@@ -63,6 +91,8 @@ async def run_step(script: str, game: Game, step: hedgerow.Step[Any], result_of:
                 step.cancel_alarm()
             case ["delete"]:
                 step.delete()
+            case ["fence"]:
+                await result_of(step.node.put("k", "v", fence=step.node.owned(step.key)))
             case ["wait"]:
                 with suppress(asyncio.CancelledError):
                     await result_of(step.lost.wait())

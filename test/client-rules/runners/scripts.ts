@@ -2,6 +2,7 @@
 import type { AttachedClient, AttachHandlers } from "../../../src/api/attached-node.ts";
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
+import { actor, method } from "../../../src/portable/actor.ts";
 import { keyState } from "../../../src/portable/key-state.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
 import type { ScriptOptions } from "../case.ts";
@@ -16,11 +17,20 @@ const INITIAL = {
   moves: [] as { cell: number }[],
 };
 
+const Counter = actor({
+  prefix: "counters/",
+  initial: { count: 0 },
+  methods: {
+    add: method([], (counter) => void counter.count++),
+    reset: method([], (_, step) => step.delete()),
+  },
+});
+
 type Game = typeof INITIAL;
 type Context = Pick<KeyStep, "node" | "signal">;
 
 export function scriptHandlers(options: ScriptOptions): AttachHandlers {
-  const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers } = options;
+  const { keyStates, onAlarm, alarmTimeoutMs, plainHandlers, counters } = options;
   const games = keyState({
     initial: INITIAL,
     onMessage: (game, data, step) => runStep(textOf(data), game, step),
@@ -29,6 +39,7 @@ export function scriptHandlers(options: ScriptOptions): AttachHandlers {
   });
   return {
     ...(keyStates && { keyStates: Object.fromEntries(keyStates.map((each) => [each, games])) }),
+    ...(counters && { actors: [Counter] }),
     ...(plainHandlers && { onKey: runPlain, onSend: runPlain, onBroadcast: runPlain }),
   };
 }
@@ -55,6 +66,7 @@ async function runStep(script: string, game: Game, step: KeyStep): Promise<strin
     else if (verb === "alarm") step.setAlarm(number);
     else if (verb === "cancel") step.cancelAlarm();
     else if (verb === "delete") step.delete();
+    else if (verb === "fence") await putFenced(step);
     else if (verb === "wait")
       await new Promise((end) => step.signal.addEventListener("abort", end));
     else if (verb === "show")
@@ -62,6 +74,12 @@ async function runStep(script: string, game: Game, step: KeyStep): Promise<strin
     else await runCommonWord(word, step);
   }
   return reply;
+}
+
+async function putFenced({ node, key }: KeyStep): Promise<void> {
+  const fence = node.owned(key);
+  if (fence === null) throw new Error("not owned");
+  await node.put("k", "v", { fence });
 }
 
 async function runCommonWord(word: string[], context: Context): Promise<void> {

@@ -25,6 +25,10 @@ class MethodDispatcher:
         self._methods: dict[str, MethodJson] = {}
         self._warnings = FieldWarnings()
 
+    @property
+    def method_names(self) -> list[str]:
+        return list(self._methods)
+
     def add(self, method: MethodJson) -> None:
         if (other := self._methods.setdefault(method.name, method)).function is not method.function:
             raise TypeError(f"{other.title} and {method.title} both have the name {method.name!r}: rename one")

@@ -211,10 +211,7 @@ class AsyncAttachedCluster(AsyncCluster):
                 await node.put("document-1", "text", fence=owned)
         """
         check_type(str, key=key)
-        self._process.check_supports("owns", "owned")
-        self._process.warn_without("owns")
-        grant = self._process.grant_of(key)
-        return None if grant is None else Owned[asyncio.Event](grant.name, grant.token, grant.lost, key)
+        return self._process.owned(key)
 
     async def while_leader(self, task: Callable[[Term[asyncio.Event]], object]) -> Background:
         """Runs `task` in the background in each term of this process. The end of the term cancels it.

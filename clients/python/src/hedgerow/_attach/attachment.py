@@ -1,8 +1,9 @@
 """The calls of one attachment: its renewals, its stream and its results."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Coroutine, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Sequence
 from contextlib import aclosing, suppress
+from functools import partial
 from typing import Any, Protocol
 
 from .._errors import HedgerowError
@@ -18,9 +19,10 @@ from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
 from .socket_shortcut import SocketShortcut
+from .worker_retries import SLOW_OPENING, SLOW_RESULT, WORKER_IDLE_TIMEOUT, AttachmentCall, WorkerRetries
 
 ENDING_CODES = ("claim_lost", "wrong_node")
-"""The node no longer knows the attachment, or another node has responded. The process must attach again."""
+"""The node no longer knows the attachment, or another node has responded. A worker only retries the latter."""
 _MIN_RENEWAL_INTERVAL = 0.01
 """Seconds. A lease that is almost over must not cause a busy loop."""
 
@@ -35,7 +37,7 @@ class AttachmentListener(Protocol):
     async def on_stream_open(self) -> None: ...
     def on_deliveries(self, attachment: "Attachment", response: pb.WatchAttachmentResponse) -> None: ...
     def on_gap(self) -> None: ...
-    def on_error(self, error: HedgerowError) -> None: ...
+    def on_error(self, call: AttachmentCall, error: HedgerowError) -> None: ...
     def on_renewed(self, unserved: str) -> None: ...
 
 
@@ -43,16 +45,25 @@ class Attachment:
     """It runs from its creation until `ended` is set."""
 
     def __init__(
-        self, calls: Calls, connection: Connection, node: pb.AttachResponse, listener: AttachmentListener
+        self,
+        calls: Calls,
+        connection: Connection,
+        retries: WorkerRetries,
+        node: pb.AttachResponse,
+        listener: AttachmentListener,
     ) -> None:
         self.node = node
         self.lease = node.lease.to_seconds() if node.lease else 0.0
         self.ended = Signal()
         self.is_stream_open = False
         self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.blocks)
-        self.results = ResultSender(self._send_results, self._on_error)
+        self.results = ResultSender(
+            self._send_results, partial(self._on_error, "finish"), partial(retries.is_searching, "finish")
+        )
         self.calls = calls
         self._connection = connection
+        self._retries = retries
+        retries.forget("renew", "watch", "finish")
         self._shortcut = SocketShortcut(connection)
         self._listener = listener
         self._leader = ""
@@ -92,7 +103,16 @@ class Attachment:
                 task.cancel()
             await self.results.drain()
             request = pb.DetachRequest(attachment=self.node.attachment, received=self._received)
-            await self.calls.attempt(Service.detach, request, timeout)
+            while True:
+                try:
+                    await self._send_promptly(partial(self.calls.attempt, Service.detach, request, timeout))
+                    return
+                except HedgerowError as error:
+                    if not (self.node.is_worker and self._retries.tolerates("detach", error)):
+                        raise
+                    if error.code == "claim_lost":  # the home has stopped meanwhile
+                        return
+                await sleep(backoff(0, FIRST_PAUSE, LONGEST_PAUSE))
 
     async def wait_stopped(self) -> None:
         """Waits for the requests that `end` has canceled."""
@@ -109,6 +129,12 @@ class Attachment:
     async def _keep_renewing(self) -> None:
         """Starts a renewal when one is due. A slow renewal delays the next by at most a quarter of the interval."""
         while True:
+            if self.node.is_worker and now() >= self._renewed_at + self.lease:
+                # The home may be paused, and the other nodes then cannot say that the attachment has ended.
+                problem = "no renewal has succeeded for a lease: check the nodes and the network"
+                return self._on_error("renew", HedgerowError("claim_lost", problem))
+            if self.node.is_worker and self._sequence > self.grants.applied:
+                self._connection.reconnect()
             self._renewed.clear()
             self._start(self._renew())
             if await wait_for_event(self._renewed, max(self._renew_after / 4, _MIN_RENEWAL_INTERVAL)):
@@ -132,24 +158,32 @@ class Attachment:
         except HedgerowError as error:
             # A later renewal has overtaken this one: at the node for `conflict`, else on the way back.
             is_outdated = error.code == "conflict" or request.sequence <= self.grants.applied
-            if error.code in ENDING_CODES or not is_outdated:
+            if not is_outdated or (error.code in ENDING_CODES and not self.node.is_worker):
                 self.renew_soon()
-                self._on_error(error)
+                self._on_error("renew", error)
+                if self._retries.is_searching("renew"):
+                    self._start(self._renew_after_pause(request.sequence))
             return
         if self.grants.apply(request.sequence, sent_at, response):
             self._leader, self._renewed_at = response.leader, sent_at
             if response.renew_after is not None:
                 self._renew_after = response.renew_after.to_seconds()
             self._renewed.set()
+            self._retries.forget("renew")
             self._listener.on_renewed(response.unserved or "")
+
+    async def _renew_after_pause(self, failed_sequence: int) -> None:
+        await sleep(FIRST_PAUSE)
+        if self._sequence == failed_sequence and not self.ended.is_set():
+            await self._renew()
 
     async def _keep_watching(self) -> None:
         await self._renewed.wait()  # the node must know the roles
-        failures = 0
+        failures, opening_time = 0, SLOW_OPENING
         while True:
             heard_at = now()
             try:
-                async with aclosing(self._watch()) as stream:
+                async with aclosing(self._watch(opening_time)) as stream:
                     async for response in stream:
                         heard_at = now()
                         if response.members:
@@ -157,28 +191,33 @@ class Attachment:
                         if self.is_stream_open:
                             failures = 0
                         else:
+                            self._retries.forget("attach", "watch")
                             await self._listener.on_stream_open()
                             self.is_stream_open = True
                         self._accept(response)
             except HedgerowError as error:
                 is_cut = is_outcome_unknown(error)
-                self._on_error(self._blocked_error(error, heard_at, "the stream has ended") if is_cut else error)
+                cause = self._blocked_error(error, heard_at, "the stream has ended") if is_cut else error
+                self._on_error("watch", cause)
             finally:
+                opening_time = min(2 * opening_time, WORKER_IDLE_TIMEOUT)
                 if self.is_stream_open:
-                    self.is_stream_open = False
+                    self.is_stream_open, opening_time = False, SLOW_OPENING
                     self._listener.on_gap()
+            if self._retries.is_searching("watch"):
+                failures = 0
             await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
             failures += 1
 
-    async def _watch(self) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
+    async def _watch(self, opening_time: float) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
         """Yields the responses of one stream. Raises when the stream ends."""
-        async with aclosing(self._shortcut.watch(self._next_watch_request(), self.lease)) as stream:
+        # A later stream replaces an earlier one, so a worker ends a slow opening instead of waiting beside it.
+        first, idle = (opening_time, WORKER_IDLE_TIMEOUT) if self.node.is_worker else (self.lease, self.lease)
+        async with aclosing(self._shortcut.watch(self._next_watch_request(), first, idle)) as stream:
             async for response in stream:
                 yield response
         request = self._next_watch_request()
-        async with aclosing(
-            self._connection.stream(Service.watch_attachment, request, self.lease, self.lease)
-        ) as stream:
+        async with aclosing(self._connection.stream(Service.watch_attachment, request, first, idle)) as stream:
             async for response in stream:
                 yield response
 
@@ -199,6 +238,14 @@ class Attachment:
 
     async def _send_results(self, results: list[pb.DeliveryResult]) -> None:
         request = pb.FinishDeliveriesRequest(attachment=self.node.attachment, results=results)
+        await self._send_promptly(partial(self._finish, request))
+        self._retries.forget("finish")
+
+    async def _send_promptly(self, send: Callable[[], Awaitable[object]]) -> None:
+        """Makes a call for which keys wait. A worker sends it again beside a slow one."""
+        await (self._retries.race(SLOW_RESULT, send) if self.node.is_worker else send())
+
+    async def _finish(self, request: pb.FinishDeliveriesRequest) -> None:
         if not await self._shortcut.send(request, self.lease / 4):
             await self.calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
@@ -206,13 +253,13 @@ class Attachment:
         """Replaces an error whose cause is that this process was blocked."""
         return self.calls.blocks.blocked_error(since, error.code, problem, minimum=self.lease / 4) or error
 
-    def _on_error(self, error: HedgerowError) -> None:
+    def _on_error(self, call: AttachmentCall, error: HedgerowError) -> None:
         if error.code == "claim_lost":
             self.end(self._blocked_error(error, self._renewed_at, "the attachment has ended"))
-        elif error.code in ENDING_CODES:
+        elif error.code in ENDING_CODES and not self.node.is_worker:
             self.end(error)
         else:
-            self._listener.on_error(error)
+            self._listener.on_error(call, error)
 
 
 async def wait_for_event(event: asyncio.Event, timeout: float) -> bool:

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 from functools import partial
+from weakref import WeakSet
 
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -45,6 +46,10 @@ class Dispatcher:
         """The calls of each key, in order. The first has the key's turn."""
         self._unannounced: set[HandlerCall] = set()
         """Calls that have their turn, and wait for the observers of their grant."""
+        self._worker_steps: dict[str, HandlerCall] = {}
+        """The step of a worker that has its key's turn, by key."""
+        self._fenced: WeakSet[HandlerCall] = WeakSet()
+        """The steps whose `lost` is that of a fence. It must be set at their end."""
         self._is_closed = False
 
     def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
@@ -70,6 +75,13 @@ class Dispatcher:
     def cancel(self, attachment: Attachment, number: int) -> None:
         if call := self._calls.get((attachment, number)):
             call.abort(HedgerowError("canceled", "the sender no longer waits"))
+
+    def use_as_fence(self, key: str) -> HandlerCall | None:
+        """Returns the step of the key that this worker runs. Any thread may call it."""
+        if (call := self._worker_steps.get(key)) is None:
+            return None
+        self._fenced.add(call)
+        return call if call.has_started and not call.has_ended else None
 
     def start_announced(self) -> None:
         """Called when the observers have learned of new grants."""
@@ -101,6 +113,8 @@ class Dispatcher:
         if call.grant is not None and not call.grant.announced.is_set():
             self._unannounced.add(call)
         else:
+            if call.delivery.owner_token:
+                self._worker_steps[call.delivery.key] = call
             invoke = partial(call.invoke, self._runner.event_of(call.lost))
             call.cancel = self._runner.start(invoke, partial(self._finish, call), call.kind, call.max_wait)
 
@@ -118,6 +132,10 @@ class Dispatcher:
     def _finish(self, call: HandlerCall, reply: object, error: BaseException | None) -> None:
         delivery = call.delivery
         call.finish(reply, error)
+        if self._worker_steps.get(delivery.key) is call:
+            del self._worker_steps[delivery.key]
+            if call in self._fenced:
+                call.lost.abort(HedgerowError("claim_lost", "the worker's step has ended"))
         del self._calls[call.attachment, delivery.number]
         if not self._calls:
             self.idle.set()

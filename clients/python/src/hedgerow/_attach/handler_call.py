@@ -141,9 +141,16 @@ class HandlerCall:
         self.has_ended, self.cancel = True, None
         self._cancel_timer()
         self._source.remove_listener(self._follow_source)
-        self.attachment.results.add(self.delivery.number, self._outcome_of(reply, error))
+        outcome = self._outcome_of(reply, error)
+        if isinstance(outcome, Failure) and self.attachment.node.is_worker:
+            outcome = outcome._replace(was_interrupted=self._was_interrupted(error))
+        self.attachment.results.add(self.delivery.number, outcome)
         if self.grant is not None:
             self.grant.release()
+
+    def _was_interrupted(self, error: BaseException | None) -> bool | None:
+        """None after a cancellation without a loss, since the end of `asyncio.run` cancels before the client closes."""
+        return self._source.is_set() or (None if isinstance(error, asyncio.CancelledError) else False)
 
     def _invoke_stream(self, stream: pb.DeliveredStream, lost: Any) -> object:
         attachment, grant, metadata = self.attachment, self.grant, dict(stream.metadata)

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Literal
 
 from .._errors import CLIENT_CLOSED, HedgerowError, closed_error
@@ -14,6 +15,7 @@ from .._runtime.clock import backoff, now
 from .._runtime.signal import Signal
 from .._runtime.timers import sleep
 from .._tasks import Background, BackgroundGroup
+from .._transport.block_meter import is_caused_by_block
 from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._transport.connection import Connection
 from .._transport.retry_rules import is_transient
@@ -32,7 +34,8 @@ from .roles import Role, Roles
 from .runners import HandlerRunner
 from .shards import shard_of
 from .step_handlers import StepHandler, ignored_option_of
-from .types import OwnedChange
+from .types import Owned, OwnedChange
+from .worker_retries import SLOW_OPENING, AttachmentCall, WorkerRetries, is_misrouted
 
 AttachWait = float | Literal["default", "background"]
 """How long to wait for the first attachment. A number is in seconds."""
@@ -95,6 +98,7 @@ class AttachedProcess:
         """Whether a renewal has shown that the node serves all work of the process."""
         self._unserved = ""
         self._outages = OutageLog(connection.address)
+        self._retries = WorkerRetries(calls)
         self._closed = Signal()
 
     @property
@@ -108,6 +112,11 @@ class AttachedProcess:
     def is_ready(self) -> bool:
         """Stays true, so an outage does not take all pods out of their Service. Any thread may read it."""
         return self._has_streamed and self._was_complete
+
+    @property
+    def _is_worker(self) -> bool:
+        """Stays true once a node has made the process a worker."""
+        return self._attachment is not None and self._attachment.node.is_worker
 
     async def attach(self, wait: AttachWait) -> None:
         """Waits for the first attachment, or attaches in the background. Deliveries await `start_handlers`."""
@@ -130,8 +139,11 @@ class AttachedProcess:
         if self._refusal is not None:
             raise self._refusal
         if not self._settled.is_set():
+            if (tolerated := self._retries.last_error("attach")) is not None and is_misrouted(tolerated):
+                raise tolerated
             problem = f"{self._connection.address} did not respond in time"
-            silence, last = f"{problem}: check that its node runs, or raise attach_timeout", self._outages.last_error
+            silence = f"{problem}: check that its node runs, or raise attach_timeout"
+            last = self._outages.last_error or tolerated
             raise HedgerowError("unavailable", silence if last is None else last.message) from last
 
     def start_handlers(self) -> None:
@@ -144,6 +156,20 @@ class AttachedProcess:
         if key is None:
             return attachment.grants.get(LEADERSHIP)
         return attachment.grants.get(shard_of(key, attachment.node.shards)) if attachment.node.shards else None
+
+    def owned(self, key: str) -> Owned[asyncio.Event] | None:
+        """A worker has the fence of a key's owner only during a step of that key. Any thread may call it."""
+        if not self._is_worker:
+            self.check_supports("owns", "owned")
+            self.warn_without("owns")
+            grant = self.grant_of(key)
+            return None if grant is None else Owned[asyncio.Event](grant.name, grant.token, grant.lost, key)
+        if (step := self._dispatcher.use_as_fence(key)) is None:
+            self.check_supports("owns", "owned, outside a step of that key,")
+            return None
+        node = step.attachment.node
+        name = f"{node.shard_lock_prefix}{shard_of(key, node.shards)}"
+        return None if step.lost.is_set() else Owned[asyncio.Event](name, step.delivery.owner_token, step.lost, key)
 
     def check_supports(self, role: Role, what: str) -> None:
         """Raises if the node lacks the role. In the background that would depend on timing, so the error is logged.
@@ -160,7 +186,7 @@ class AttachedProcess:
     def warn_without(self, role: Role) -> None:
         """Warns once if the process has no work for the role. Any thread may call it."""
         if not self._closed.is_set():
-            self._roles.warn_if_unused(role)
+            self._roles.warn_if_unused(role, self._is_worker)
 
     def start_task(self, what: str, key: str | None, task: GrantTask) -> Background:
         """Runs the task under each grant of a key, or for None under each term."""
@@ -245,9 +271,25 @@ class AttachedProcess:
         if self._refusal is None and not self._closed.is_set():
             self._gap_observers.notify(None)
 
-    def on_error(self, error: HedgerowError) -> None:
-        """A refusal fails the first attachment, unless the node has only restarted."""
+    def on_error(self, call: AttachmentCall, error: HedgerowError) -> None:
         self._is_asked_to_wait |= error.code == "unavailable" and error.retry_delay > 0
+        if is_caused_by_block(error) or not self._tolerates(call, error):
+            self._report(error)
+        elif error.code == "claim_lost":
+            logger.info("the worker's attachment has ended, and it attaches again: %s", error)
+        else:
+            logger.debug("a call has failed, and is retried: %s", error)
+
+    def _tolerates(self, call: AttachmentCall, error: HedgerowError) -> bool:
+        """Whether another node behind the address may serve the call, so that its failure is not reported yet."""
+        if self._is_worker:
+            return self._retries.tolerates(call, error)
+        is_starting = (call == "attach" and error.code != "wrong_node") or not self._settled.is_set()
+        may_be_misrouted = self._roles.suit_worker and is_starting and is_misrouted(error)
+        return may_be_misrouted and self._retries.tolerates("attach", error)
+
+    def _report(self, error: HedgerowError) -> None:
+        """A refusal fails the first attachment, unless the node has only restarted."""
         if not self._settled.is_set() and not is_transient(error) and error.code != "claim_lost":
             self._refusal = error
             self._settled.set()
@@ -276,30 +318,37 @@ class AttachedProcess:
         failures = 0
         try:
             while self._refusal is None:
+                is_refused = True
                 try:
                     attachment, began = await self._attach_once(), now()
-                    await attachment.ended.wait()
-                    self._connection.set_attachment(None)
-                    if now() - began > attachment.lease:
-                        failures = 0
-                    await attachment.grants.unused.wait()
-                    attachment.ended.raise_if_set()
+                    if attachment is not None:
+                        await attachment.ended.wait()
+                        self._connection.set_attachment(None)
+                        if now() - began > min(attachment.lease, _ATTACH_TIMEOUT):
+                            failures = 0
+                        await attachment.grants.unused.wait()
+                        attachment.ended.raise_if_set()
                 except HedgerowError as error:
-                    self.on_error(error)
-                    if is_transient(error) or error.code in ENDING_CODES:
-                        await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
-                    else:
-                        await sleep(backoff(failures, _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE))
+                    self.on_error("attach", error)
+                    is_refused = not is_transient(error) and error.code not in ENDING_CODES
+                    if is_refused and self._retries.is_searching("attach"):
+                        is_refused, failures = False, 0
+                if is_refused:
+                    await sleep(backoff(failures, _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE))
+                else:
+                    await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
                 failures += 1
         finally:
             self._settled.set()  # `attach` raises an unexpected error
 
-    async def _attach_once(self) -> Attachment:
-        request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers)
+    async def _attach_once(self) -> Attachment | None:
+        """Returns None after it has reported that the node is too old."""
+        request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers, knows_workers=True)
         if self._state_handlers is not None and self._settled.is_set():
             request.allows_unserved = True  # no caller would get a refusal of one handler, and it would stop the others
+        send = partial(self._calls.attempt, Service.attach, request, _ATTACH_TIMEOUT)
         try:
-            node = await self._calls.attempt(Service.attach, request, _ATTACH_TIMEOUT)
+            node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._is_worker else send())
         except HedgerowError as error:
             if error._reason != "unknown_method":
                 raise
@@ -309,14 +358,20 @@ class AttachedProcess:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
-        if problem_of_node := ignored_option_of(node, self._step_handlers) or self._roles.ignored_role_of(node):
+        if self._is_worker and not node.is_worker:
+            await self._detach_unused(node)
+            fix = "give all nodes --workers, or restart the process"
+            raise HedgerowError("not_supported", f"this process is a worker, but {node.name} takes none: {fix}")
+        ignored = ignored_option_of(node, self._step_handlers) or self._roles.ignored_role_of(node)
+        if ignored and not node.is_worker:
             await self._detach_unused(node)  # before a renewal could offer the node a role
-            raise HedgerowError("not_supported", f"{self._connection.address} {problem_of_node}: update the node")
+            self._report(HedgerowError("not_supported", f"{self._connection.address} {ignored}: update the node"))
+            return None
         self._connection.set_attachment(node.attachment)
         self._tasks.restart_counts()
-        self._attachment = Attachment(self._calls, self._connection, node, self)
+        self._attachment = Attachment(self._calls, self._connection, self._retries, node, self)
         for unsupported in self._roles.unsupported_errors(node):
-            self.on_error(unsupported)
+            self._report(unsupported)
         return self._attachment
 
     async def _detach_unused(self, node: pb.AttachResponse) -> None:

@@ -1,7 +1,6 @@
 """Sends the results of deliveries to the node."""
 
 import asyncio
-import itertools
 from collections import deque
 from collections.abc import Awaitable, Callable
 from typing import Literal, NamedTuple
@@ -25,6 +24,8 @@ class Failure(NamedTuple):
     message: str
     has_exited: bool = False
     """Whether the handler has called `sys.exit()`."""
+    was_interrupted: bool | None = None
+    """Whether a worker has lost its grant, or closes. None: unknown."""
 
 
 class Refusal:
@@ -46,11 +47,18 @@ _MAX_BYTES = 256 * 1024
 
 
 class ResultSender:
-    """Results that are ready share a request. A failed request is repeated until `close`."""
+    """Results that are ready share a request. A failed request is repeated until `close`.
+
+    `is_searching` says whether the next attempt needs no back-off.
+    """
 
     def __init__(
-        self, send: Callable[[list[pb.DeliveryResult]], Awaitable[object]], on_error: Callable[[HedgerowError], None]
+        self,
+        send: Callable[[list[pb.DeliveryResult]], Awaitable[object]],
+        on_error: Callable[[HedgerowError], None],
+        is_searching: Callable[[], bool],
     ) -> None:
+        self._is_searching = is_searching
         self._send = send
         self._on_error = on_error
         self._ready: deque[tuple[int, Outcome]] = deque()
@@ -98,7 +106,8 @@ class ResultSender:
         return batch
 
     async def _send_until_success(self, batch: list[tuple[int, Outcome]]) -> None:
-        for failures in itertools.count():
+        failures = 0
+        while True:
             try:
                 await self._send([_result_of(number, outcome) for number, outcome in batch])
                 return
@@ -111,7 +120,10 @@ class ResultSender:
                 self._on_error(error)
                 if error.code == "too_large":  # a proxy would refuse each repetition, and later results would wait
                     batch = [(number, _without_reply(each, error)) for number, each in batch]
+                if self._is_searching():
+                    failures = 0
                 await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
+                failures += 1
 
 
 def _size_of(outcome: Outcome) -> int:
@@ -138,5 +150,7 @@ def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
         return pb.DeliveryResult(number=number, result=_Failure("failure", str(outcome)), rejection=rejection)
     if isinstance(outcome, Failure):
         failure = _Failure("failure", outcome.message)
-        return pb.DeliveryResult(number=number, result=failure, has_exited=outcome.has_exited)
+        return pb.DeliveryResult(
+            number=number, result=failure, has_exited=outcome.has_exited, was_interrupted=outcome.was_interrupted
+        )
     return pb.DeliveryResult(number=number, result=_Refused("refused", True))

@@ -32,11 +32,17 @@ class Roles:
         self._address = address
         self._handlers = handlers
         self._on_change = on_change
+        self._has_key_states = has_key_states
         self._handler_names: dict[Role, str] = {"owns": "key_states"} if has_key_states else {}
         self._handler_names |= {role: name for name, role in _HANDLER_ROLES.items() if name in handlers}
         self._users = Counter(self._handler_names.keys())
         self._due_warnings = dict(_UNUSED_WARNINGS)
         self._logged_as_unsupported: set[Role] = set()
+
+    @property
+    def suit_worker(self) -> bool:
+        """Whether the process has handlers of states and no others."""
+        return self._has_key_states and not self._handlers
 
     def add_user(self, role: Role, work: Background) -> Background:
         """Counts a task or observer until it ends, and returns it."""
@@ -46,6 +52,8 @@ class Roles:
 
     def report(self, node: pb.AttachResponse) -> pb.ProcessRoles:
         """The roles for a renewal. It omits those that the node cannot give."""
+        if node.is_worker:
+            return pb.ProcessRoles(owns=self._has_key_states)
         leads = bool(self._users["leads"] and node.leader_lock)
         owns = bool(self._users["owns"] and node.shards)
         handles_send = leads and "on_send" in self._handlers
@@ -71,6 +79,8 @@ class Roles:
     def unsupported_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
         """The error of work that needs a role which the node cannot give."""
         address = self._address
+        if node.is_worker:
+            return worker_error(what)
         if role == "leads" and not node.leader_lock:
             return HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
         if role == "owns" and not node.shards:
@@ -79,6 +89,9 @@ class Roles:
 
     def unsupported_errors(self, node: pb.AttachResponse) -> Iterator[HedgerowError]:
         """The same for all present work."""
+        if node.is_worker:
+            yield from map(worker_error, self._sidecar_work()[:1])
+            return
         for role in dict.fromkeys(_HANDLER_ROLES.values()):
             what = self._handler_names.get(role, "a task")
             if self._users[role] and (error := self.unsupported_error(node, role, what)):
@@ -90,13 +103,27 @@ class Roles:
             self._logged_as_unsupported.add(role)
             logger.warning("the node cannot give this process its work: %s", error)
 
-    def warn_if_unused(self, role: Role) -> None:
+    def warn_if_unused(self, role: Role, is_worker: bool) -> None:
         """Warns once for each role. Any thread may call it."""
         if not self._users[role] and (text := self._due_warnings.pop(role, None)):
-            logger.warning(text)
+            logger.warning(worker_error("is_leader").message if is_worker else text)
+
+    def _sidecar_work(self) -> list[str]:
+        """Names the work that a worker cannot do."""
+        work = list(self._handlers)
+        if self._users["leads"]:
+            work.append("while_leader")
+        if self._users["owns"] > self._has_key_states:
+            work.append("while_owner or observe_owned")
+        return work
 
     def _count(self, role: Role, change: int) -> None:
         had_role = self._users[role] > 0
         self._users[role] += change
         if had_role != (self._users[role] > 0):
             self._on_change()
+
+
+def worker_error(what: str) -> HedgerowError:
+    fix = "use actors, while_locked or topics, or attach to a node beside this process"
+    return HedgerowError("not_supported", f"{what} needs a sidecar, but the nodes have --workers: {fix}")

@@ -45,24 +45,25 @@ class SocketShortcut:
         return False
 
     async def watch(
-        self, request: pb.WatchAttachmentRequest, idle_timeout: float
+        self, request: pb.WatchAttachmentRequest, first_timeout: float, idle_timeout: float
     ) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
         """Ends without a response if the stream does not open. An open stream raises at its end."""
         address = self._connection.address
         try:
-            async with time_limit(idle_timeout):
+            async with time_limit(first_timeout):
                 opened = await self._open_stream(request) if self._is_usable else None
         except TimeoutError as error:
             raise connection_error(address, error) from None
         if opened is None:
             return
         read, writer = opened
-        buffer = bytearray()
+        buffer, timeout = bytearray(), first_timeout
         try:
             while True:
                 while (envelope := take_envelope(buffer)) is None:
-                    async with time_limit(idle_timeout):
+                    async with time_limit(timeout):
                         buffer += await read()
+                    timeout = idle_timeout
                 flags, message = envelope
                 if flags == END_OF_STREAM:
                     raise end_of_stream_error(address, message)

@@ -118,6 +118,7 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
         max_concurrent_alarms=key_state._max_concurrent_alarms or 0,
         version=key_state._json.versions.version,
         named_alarms=pb.NamedAlarmHandlers(handlers=named) if named else None,
+        methods=None if dispatcher is None else pb.MethodNames(names=dispatcher.method_names),
     )
     return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration, dispatcher)
 

@@ -104,7 +104,7 @@ class Connection:
         self._created_services: list[Service] = []
         """Threads may make their first calls together. All use the first one, as with `_created_shared`."""
         self._created_shared: dict[asyncio.AbstractEventLoop, SharedRequests] = {}
-        self._may_reconnect_at = -math.inf
+        self._reconnected_at = -math.inf
 
     async def call(
         self,
@@ -148,10 +148,10 @@ class Connection:
         shared = self._shared_requests(service, loop)
         return send_alone(timeout) if shared is None else shared.call_blocking(request, headers, timeout, send_alone)
 
-    def reconnect(self) -> None:
+    def reconnect(self, min_interval: float = _MIN_RECONNECT_INTERVAL) -> None:
         """Gives later requests new connections, which a Service may lead to another pod."""
-        if self._service is not None and now() >= self._may_reconnect_at:
-            self._may_reconnect_at = now() + _MIN_RECONNECT_INTERVAL
+        if self._service is not None and now() >= self._reconnected_at + min_interval:
+            self._reconnected_at = now()
             self._service.connect()
 
     def withdraw(self, wait_id: str) -> bool:
@@ -181,7 +181,7 @@ class Connection:
         raise HedgerowError("outcome_unknown", f"{self.address} ended the stream")
 
     async def close(self) -> None:
-        self.shares_requests, self._may_reconnect_at = False, math.inf
+        self.shares_requests, self._reconnected_at = False, math.inf
         if self._fork_guard.is_inherited:
             return
         if self._shared is not None and self._shared.loop is asyncio.get_running_loop():

@@ -1,0 +1,94 @@
+import { HedgerowError } from "../../errors.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
+
+/** Milliseconds after which a worker sends its results or `Detach` again, beside the slow request. The keys wait meanwhile. */
+export const SLOW_RESULT_MS = 250;
+/** Milliseconds that a worker waits for `Attach`, or for a stream's first response, before it tries another node. */
+export const SLOW_OPENING_MS = 500;
+/** Milliseconds without a byte after which a worker's stream is broken. Heartbeats come each second. */
+export const WORKER_IDLE_MS = 2_000;
+/** Milliseconds for which a worker retries a call before it reports the failure. */
+const PATIENCE_MS = 3_000;
+/** Minimum milliseconds between two reconnects after misrouted calls. */
+const MISROUTED_RECONNECT_MS = 100;
+
+type Method = "attach" | "renewAttachment" | "watchAttachment" | "finishDeliveries" | "detach";
+
+/** Gives later requests new connections, unless that was done within `minIntervalMs`. Default: a second. */
+export type Reconnect = (minIntervalMs?: number) => void;
+
+/**
+ * Gets a worker's calls past the nodes behind its balancer that are paused, are stopping, or lack `--workers`. See
+ * "Workers" in DESIGN.md.
+ */
+export class WorkerRetries {
+  /** The methods whose last call has failed, each with the time of its first failure in a row. */
+  readonly #failing = new Map<Method, { readonly since: number; readonly isMisrouted: boolean }>();
+
+  constructor(
+    private readonly clock: Clock,
+    readonly reconnect: Reconnect = () => {},
+  ) {}
+
+  /** Counts a failure that another node may not have. Returns false if it is another failure, or if it is time to report it. */
+  tolerates(method: Method, error: HedgerowError): boolean {
+    const misrouted = isMisrouted(error);
+    if (!misrouted && !mayRepeat(error, "read") && error.code !== "claim_lost") return false;
+    const since = this.#failing.get(method)?.since ?? this.clock.now();
+    this.#failing.set(method, { since, isMisrouted: misrouted });
+    this.reconnect(misrouted ? MISROUTED_RECONNECT_MS : undefined);
+    return this.#isRecent(since);
+  }
+
+  /** Whether the method's next attempt needs no back-off, since the last one has only reached the wrong node. */
+  isSearching(method: Method): boolean {
+    const failure = this.#failing.get(method);
+    return failure?.isMisrouted === true && this.#isRecent(failure.since);
+  }
+
+  onSuccess(method: Method): void {
+    this.#failing.delete(method);
+  }
+
+  /** Forgets the calls of the previous attachment. */
+  onAttached(): void {
+    for (const method of this.#failing.keys()) if (method !== "attach") this.onSuccess(method);
+  }
+
+  /**
+   * Calls `send`, and again on a new connection after `delayMs`, then after twice as long each time. Ends like the
+   * first call that ends. The others go on, and `onUnused` gets their responses.
+   */
+  race<T>(delayMs: number, send: () => Promise<T>, onUnused?: (response: T) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let timer: Timer;
+      let hasEnded = false;
+      const end = <V>(settle: (value: V) => void, value: V) => {
+        hasEnded = true;
+        timer.cancel();
+        settle(value);
+      };
+      const attempt = (waitMs: number) => {
+        timer = this.clock.schedule(waitMs, () => {
+          this.reconnect();
+          attempt(2 * waitMs);
+        });
+        send().then(
+          (response) => (hasEnded ? onUnused?.(response) : end(resolve, response)),
+          (error: unknown) => end(reject, error),
+        );
+      };
+      attempt(delayMs);
+    });
+  }
+
+  #isRecent(since: number): boolean {
+    return this.clock.now() - since < PATIENCE_MS;
+  }
+}
+
+/** Whether a worker's call has reached a node without `--workers`. */
+export function isMisrouted(error: unknown): boolean {
+  return HedgerowError.is(error, "not_supported", "wrong_node");
+}

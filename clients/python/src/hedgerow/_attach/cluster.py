@@ -6,9 +6,10 @@ import inspect
 import sys
 import threading
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, TypeAlias
 
 from .._arguments import Seconds, check_callable, check_count, check_type
 from .._batches.iterators import Stream
@@ -34,6 +35,8 @@ from .step_handlers import StepHandler, step_handlers_of, with_thread_limit
 from .thread_pool import ThreadPool
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
+HandlerContext: TypeAlias = Callable[[], AbstractContextManager[object]]
+
 _HANDLER_START_DELAY = 0.05
 """Seconds from the return of `attach` to the first handler, in which the program stores the client in its variable."""
 
@@ -52,6 +55,7 @@ def attach(
     attach_timeout: Seconds | None = None,
     background: bool = False,
     max_handler_threads: int = 256,
+    handler_context: HandlerContext | None = None,
     token: Token = None,
     timeout: Seconds | None = None,
     ca_file: File | None = None,
@@ -95,9 +99,12 @@ def attach(
             and an alarm or a queued call is postponed at no cost of an attempt. But each function, such as
             `on_broadcast` or a prefix's `on_alarm`, may always use a quarter as many threads, rounded up. So none stops
             another. Only with 1 do all handlers run in turn. Tasks and handlers of streams have their own threads.
+        handler_context: Returns a context manager, inside which each handler, method and alarm runs on its thread. It
+            can release that thread's database connection, for example. Tasks, jobs and observers run without it.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
+    _check_blocking(**given(handler_context=handler_context))
     stream_handlers = given(on_stream=on_stream, on_stream_broadcast=on_stream_broadcast)
     check_stream_handlers(is_async=False, **stream_handlers)
     steps = step_handlers_of(key_states, actors, is_async=False)
@@ -116,6 +123,7 @@ def attach(
         on_gap,
         on_ephemeral_lost,
         close_on_signal,
+        handler_context,
     )
     node._attach()
     return node
@@ -126,6 +134,12 @@ def _check_blocking(**functions: Callable[..., object]) -> None:
     for name, function in functions.items():
         if inspect.iscoroutinefunction(function):
             raise TypeError(f"{name} is an async function: pass a plain one, or use hedgerow.attach_async()")
+
+
+def _call_in(context: HandlerContext, handler: Callable[[Any, Any], object], data: object, message: object) -> object:
+    with context():
+        return handler(data, message)
+    raise RuntimeError("handler_context has suppressed the handler's error: let the error pass")
 
 
 class AttachedCluster(Cluster):
@@ -148,7 +162,11 @@ class AttachedCluster(Cluster):
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
         close_on_signal: bool,
+        handler_context: HandlerContext | None = None,
     ) -> None:
+        def prepare(handler: Callable[[Any, Any], object]) -> Callable[[Any, Any], object]:
+            return self._marking_worker()(partial(_call_in, handler_context, handler) if handler_context else handler)
+
         self._runner = ThreadRunner(max_handler_threads)
         self._pool = ThreadPool()
         """Threads of tasks and observers. It has no limit, since a task may run for as long as its grant."""
@@ -158,11 +176,9 @@ class AttachedCluster(Cluster):
                 connection,
                 timeout,
                 attach_timeout,
-                {name: self._marking_worker()(handler) for name, handler in handlers.items()},
+                {name: prepare(handler) for name, handler in handlers.items()},
                 {
-                    prefix: with_thread_limit(
-                        replace(each, function=self._marking_worker()(each.function)), max_handler_threads
-                    )
+                    prefix: with_thread_limit(replace(each, function=prepare(each.function)), max_handler_threads)
                     for prefix, each in step_handlers.items()
                 },
                 on_gap and partial(self._call_in_thread, on_gap),

@@ -1,0 +1,93 @@
+"""Several actors for tests, without a node."""
+
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from .._arguments import Seconds, seconds_of
+from .._errors import HedgerowError
+from .._states.offline_alarms import AttemptBudget
+from .._states.offline_key import _MAX_DELAY
+from .declaration import declaration_of
+from .decorators import Actor
+from .offline_actor import OfflineActor
+
+
+class OfflineCluster:
+    """Offline actors on one clock. It is also their `step.node`, so actors with plain methods can call each other.
+
+    Example:
+        cluster = hedgerow.testing.OfflineCluster([Auction, Wallet])
+        cluster.actor(Auction, "7").call(Auction.open, 60)
+        cluster.pass_time(60)
+
+    Args:
+        actors: The classes whose methods run, as in `attach`.
+        time: The actors' first `time`. Default: the present second.
+    """
+
+    def __init__(self, actors: Iterable[type], *, time: datetime | None = None) -> None:
+        self._kinds = {declaration_of(kind).prefix: kind for kind in actors}
+        self._actors: dict[str, OfflineActor[Any]] = {}
+        self._time = time or datetime.now(UTC).replace(microsecond=0)
+
+    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> OfflineActor[Actor]:
+        """Returns one actor, as `Cluster.actor` does. Raises `no_handler` unless a given class has its prefix.
+
+        Example:
+            assert cluster.actor(Auction, "7").state().status == "closed"
+        """
+        return self._actor_at(declaration_of(actor_type).key_of(id))
+
+    def run_queued_call(self, call: tuple[str, str]) -> None:
+        """Runs a result of `hedgerow.queued_call` on its actor, as `OfflineActor.run_queued_call` does.
+
+        Example:
+            cluster.run_queued_call(hedgerow.queued_call(Auction, "7", Auction.open, 60))
+        """
+        self._actor_at(call[0]).run_queued_call(call)
+
+    def pass_time(self, delay: Seconds) -> None:
+        """Like `OfflineActor.pass_time`. The alarms of all actors fire in the order of their times.
+
+        Example:
+            cluster.pass_time(timedelta(days=365))
+        """
+        end = self._time + timedelta(seconds=seconds_of("delay", delay, 0, _MAX_DELAY))
+        budget = AttemptBudget()
+        while True:
+            if (call := self._take_queued_call()) is not None:
+                budget.spend(f"a queued call of {call[0]!r}", self._time)
+                self.run_queued_call(call)
+            elif (alarm := min(self._alarms(), default=None)) is not None and alarm[0] <= end:
+                self._move_to(alarm[0])
+                budget.spend(f"an alarm of {alarm[1]!r}", self._time)
+                self._actors[alarm[1]].pass_time(0)
+            else:
+                return self._move_to(end)
+
+    def _take_queued_call(self) -> tuple[str, str] | None:
+        """A subclass returns the next call that the test or a handler has queued. It runs before the next alarm."""
+        return None
+
+    def _prefix_of(self, key: str) -> str | None:
+        return next((prefix for prefix in self._kinds if key.startswith(prefix)), None)
+
+    def _no_handler_text(self, key: str) -> str:
+        return f"no actor has the prefix of {key!r}: give its class to OfflineCluster"
+
+    def _actor_at(self, key: str) -> OfflineActor[Any]:
+        if key not in self._actors:
+            if (prefix := self._prefix_of(key)) is None:
+                raise HedgerowError("no_handler", self._no_handler_text(key))
+            self._actors[key] = OfflineActor(self._kinds[prefix], key.removeprefix(prefix), node=self, time=self._time)
+        return self._actors[key]
+
+    def _alarms(self) -> list[tuple[datetime, str]]:
+        """The time and the key of each pending alarm."""
+        return [(alarm.time, key) for key, each in self._actors.items() for alarm in each._offline._alarms.in_order()]
+
+    def _move_to(self, time: datetime) -> None:
+        self._time = max(time, self._time)
+        for each in self._actors.values():
+            each.time = max(each.time, self._time)

@@ -14,7 +14,9 @@ def closing_connections() -> Generator[None]:
     try:
         yield
     finally:
-        connections.close_all()  # those of this thread
+        for connection in connections.all(initialized_only=True):  # those of this thread
+            if not connection.in_atomic_block:  # a TestCase keeps its connection
+                connection.close()
 
 
 def send_mail(held: hedgerow.Held) -> None:

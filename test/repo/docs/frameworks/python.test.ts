@@ -48,6 +48,17 @@ urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeti
 urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False))]
 `;
 
+  const TEST_CASE = `
+from unittest.mock import Mock
+from django.contrib.auth.models import User
+from django.test import TestCase
+from mysite.background import report
+class ReportTests(TestCase):
+    def test_report(self):
+        report(Mock())
+        User.objects.count()
+`;
+
   async function createSite(project: Project, lease = {}): Promise<void> {
     await project.run("django-admin startproject mysite .");
     await project.addPageFiles(lease);
@@ -174,6 +185,16 @@ urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False
     await editTask(project, server);
     await project.untilPrinted(server, "sending letters");
     expect(await project.untilMailerHas(server, 0)).not.toBe(server.child.pid);
+  });
+
+  test("a job leaves the connection of a TestCase open", async (project) => {
+    await createSite(project);
+    await project.append("mysite/tests.py", TEST_CASE);
+    await project.append(
+      "mysite/settings.py",
+      'DATABASES["default"]["TEST"] = {"NAME": "test.db"}\n',
+    ); // a database in memory never closes
+    await project.run("python manage.py test");
   });
 
   test("migrate starts no background work", async (project) => {

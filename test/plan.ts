@@ -535,7 +535,11 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
     isTimed: true,
   },
-  frameworks: { files: FRAMEWORKS, lanes: 2, needs: ["redis", "python-client", ...CLUSTER_NEEDS] },
+  frameworks: {
+    files: FRAMEWORKS,
+    lanes: 2,
+    needs: ["redis", "python-client", "newest-python", ...CLUSTER_NEEDS],
+  },
   release: {
     files: [
       ...RELEASE_FILES,

@@ -10,6 +10,7 @@ const TIMEOUT_MS = 600_000;
 /** Whether a block needs packages that only the extended suite installs. Its test there checks it. */
 const needsPackages = ({ page, name }: CodeBlock): boolean =>
   page === "docs/guide/frameworks.md" || // frameworks/checkers.test.ts
+  page === "docs/guide/django.md" || // its modules import each other, so scripts/check.ts checks them together
   (page === "docs/reference/protocol.md" && name === "grpc"); // test/interop/go.test.ts
 
 const BLOCKS = PAGES.flatMap((page) => programsOf(page)).filter(

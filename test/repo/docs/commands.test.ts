@@ -30,7 +30,9 @@ async function documentedCommands(): Promise<{ page: string; line: string }[]> {
       for (const line of block.replace(/\\\n\s*/g, "").split("\n"))
         for (const [start] of line
           .replace(/(^|\s)#\s.*/, "")
-          .matchAll(/(?<=^|[\s("'/])(?<!deployment\/|(?:--cwd|-C) \.\.\/)hedgerow (?=[a-z]+\b).*/g))
+          .matchAll(
+            /(?<=^|[\s("'/])(?<!deployment\/|manage\.py |(?:--cwd|-C) \.\.\/)hedgerow (?=[a-z]+\b).*/g,
+          ))
           found.push({ page, line: start });
   }
   return found;

@@ -1,5 +1,6 @@
-"""The fixture `hedgerow_node`. pytest imports this module in every run, so the client loads only at first use."""
+"""The fixtures. pytest imports this module in every run, so the client loads only at first use."""
 
+import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -25,3 +26,19 @@ def hedgerow_node(request: pytest.FixtureRequest) -> Iterator["Node"]:
     marker = request.node.get_closest_marker("hedgerow")
     with start_node(*marker.args, **marker.kwargs) if marker else start_node() as node:
         yield node
+
+
+@pytest.fixture
+def hedgerow_worker(transactional_db: None) -> Iterator["Node"]:
+    """With pytest-django: a real node on the test database, while the project's worker runs in this process."""
+    from .django.testing import _node_with_worker
+
+    with _node_with_worker() as node:
+        yield node
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    """Each test of a Django project begins without offline actors."""
+    if (offline := sys.modules.get("hedgerow.django._offline")) is not None:
+        offline.offline_cluster.cache_clear()

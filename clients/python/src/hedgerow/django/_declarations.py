@@ -1,0 +1,85 @@
+"""The actors, cron jobs and tasks of the installed apps."""
+
+from collections.abc import Callable
+from importlib import import_module
+from typing import Any, TypedDict, TypeVar, Unpack
+from zoneinfo import ZoneInfo
+
+from django.apps import apps
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.utils.module_loading import module_has_submodule
+
+from .._actors.declaration import _DECLARATION, declaration_of
+from .._arguments import Seconds
+from .._claims.claims import DEFAULT_LEASE
+from .._runtime.loop_thread import check_blocking
+from .._types import Held, Run
+
+_MODULES = ("actors", "jobs")
+_Job = TypeVar("_Job", bound=Callable[[Run], object])
+_Task = TypeVar("_Task", bound=Callable[[Held], object])
+_Registry = dict[str, tuple[Callable[[Any], object], dict[str, Any]]]
+"""Functions with their options, by name."""
+
+
+class ScheduleOptions(TypedDict, total=False):
+    time_zone: str | ZoneInfo
+    timeout: Seconds
+    retries: int
+    attempts: int
+    catch_up: bool
+    grace: Seconds
+
+
+schedules: _Registry = {}
+tasks: _Registry = {}
+
+
+def schedule(name: str, cron: str, **options: Unpack[ScheduleOptions]) -> Callable[[_Job], _Job]:
+    """Declares a cron job for the workers, with the options of `Cluster.schedule`. The default zone is `TIME_ZONE`."""
+    return _declaring(schedules, name, {"cron": cron, "time_zone": settings.TIME_ZONE, **options})
+
+
+def while_locked(name: str, *, lease: Seconds = DEFAULT_LEASE, label: str | None = None) -> Callable[[_Task], _Task]:
+    """Declares a task that one worker at a time runs, with the options of `Cluster.while_locked`."""
+    return _declaring(tasks, name, {"lease": lease, "label": label})
+
+
+def _declaring(registry: _Registry, name: str, options: dict[str, Any]) -> Callable[[Any], Any]:
+    def declare(function: Callable[[Any], object]) -> object:
+        check_blocking(**{name: function})
+        if name in registry and (first := _path_of(registry[name][0])) != _path_of(function):
+            raise ImproperlyConfigured(f"{first} and {_path_of(function)} both have the name {name!r}: rename one")
+        registry[name] = function, options
+        return function  # unchanged, so a test can call it
+
+    return declare
+
+
+def _path_of(function: Any) -> str:
+    return f"{function.__module__}.{function.__qualname__}"
+
+
+def discover() -> dict[str, type]:
+    """Imports the modules `actors` and `jobs` of each installed app, and returns their actors by prefix.
+
+    An actor that such a module only imports is left out. It may be the declaration of another service's actor.
+    """
+    actors: dict[str, type] = {}
+    installed = apps.get_app_configs()
+    names = [f"{app.name}.{end}" for app in installed for end in _MODULES if module_has_submodule(app.module, end)]
+    for name in names:
+        for kind in vars(import_module(name)).values():
+            if (
+                issubclass(type(kind), type)
+                and _DECLARATION in vars(kind)
+                and f"{kind.__module__}.".startswith(f"{name}.")
+            ):
+                prefix = declaration_of(kind).prefix
+                if (first := actors.setdefault(prefix, kind)) is not kind:
+                    problem = f"{_path_of(first)} and {_path_of(kind)} both have the prefix {prefix!r}"
+                    raise ImproperlyConfigured(f"{problem}: change one")
+                if declaration_of(kind).key_state._is_async:
+                    raise ImproperlyConfigured(f"{_path_of(kind)} has async methods: a Django worker needs plain ones")
+    return actors

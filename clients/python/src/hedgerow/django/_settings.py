@@ -1,0 +1,48 @@
+"""The setting `HEDGEROW`, and whether tests are running."""
+
+import multiprocessing
+import os
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+
+
+@dataclass(frozen=True)
+class Settings:
+    """Each field is a key of the setting, in lower case."""
+
+    server: str = field(default_factory=lambda: os.environ.get("HEDGEROW_SERVER") or "http://127.0.0.1:9090")
+    token: Any = field(default_factory=lambda: os.environ.get("HEDGEROW_TOKEN") or None)
+    options: Mapping[str, Any] = field(default_factory=dict)
+    database: str = "default"
+    schema: str = "hedgerow"
+    threads: int = 8
+
+    @property
+    def client_options(self) -> dict[str, Any]:
+        return {"token": self.token, **self.options}
+
+
+def read_settings() -> Settings:
+    given, known = getattr(settings, "HEDGEROW", {}), [each.name.upper() for each in fields(Settings)]
+    if not isinstance(given, Mapping):
+        raise ImproperlyConfigured('the setting HEDGEROW is no dict: write HEDGEROW = {"SERVER": "http://…"}')
+    if unknown := given.keys() - known:
+        raise ImproperlyConfigured(f"the setting HEDGEROW has no key {min(unknown)!r}: use {', '.join(known)}")
+    found = Settings(**{key.lower(): value for key, value in given.items()})
+    if type(found.threads) is not int or found.threads < 1:
+        raise ImproperlyConfigured(f'HEDGEROW["THREADS"] is {found.threads!r}: give an integer from 1')
+    if "DATABASE" in given and found.database not in settings.DATABASES:
+        raise ImproperlyConfigured(f'HEDGEROW["DATABASE"] is {found.database!r}: give an alias of DATABASES')
+    return found
+
+
+def is_testing() -> bool:
+    """Whether a test runner has set up Django's test environment, which also keeps emails from being sent."""
+    test_state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
+    # The server of `ChannelsLiveServerTestCase` has no such environment where Python starts it without a fork.
+    return hasattr(test_state, "saved_data") or type(multiprocessing.current_process()).__name__ == "DaphneProcess"

@@ -1,0 +1,13 @@
+"""The app's configuration. It starts nothing, since every management command loads it."""
+
+from django.apps import AppConfig
+
+from ._settings import read_settings
+
+
+class HedgerowConfig(AppConfig):
+    name = "hedgerow.django"
+    label = "hedgerow"
+
+    def ready(self) -> None:
+        read_settings()  # a wrong setting fails the start, not the first request

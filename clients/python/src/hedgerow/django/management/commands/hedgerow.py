@@ -1,0 +1,80 @@
+"""`manage.py hedgerow worker` and `manage.py hedgerow dev`."""
+
+import subprocess
+from collections.abc import Generator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any
+from urllib.parse import urlsplit
+
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.db import OperationalError, connections
+
+from ...._errors import HedgerowError, StoppedError
+from ....testing import _find_command
+from ..._declarations import discover, schedules, tasks
+from ..._node import store_flags
+from ..._reloader import project_folder, run_with_reloads
+from ..._settings import read_settings
+from ..._worker import running_worker
+
+
+class Command(BaseCommand):
+    help = "Runs the actors, cron jobs and tasks of the installed apps."
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        modes = "worker: call the nodes at HEDGEROW_SERVER; dev: also start a node, and restart after each edit"
+        parser.add_argument("mode", choices=["worker", "dev"], help=modes)
+        parser.add_argument("--noreload", action="store_true", help="do not restart after an edit")
+
+    def handle(self, *args: str, mode: str, noreload: bool, **options: Any) -> None:
+        if mode == "dev" and not noreload:
+            run_with_reloads("--noreload")
+            return
+        found, actors = read_settings(), discover()
+        work: dict[str, Mapping[str, object]] = {"actors": actors, "cron jobs": schedules, "tasks": tasks}
+        names = "; ".join(f"{kind} {', '.join(each)}" for kind, each in work.items() if each)
+        if mode == "worker" and not names:
+            raise CommandError("the worker has no work: declare it in the actors.py or jobs.py of an installed app")
+        try:
+            with suppress(StoppedError, KeyboardInterrupt), ExitStack() as stack:  # a signal may interrupt the start
+                if mode == "dev":
+                    stack.enter_context(self._running_node(actors))
+                connections.close_all()
+                worker = running_worker(found.server, actors, close_on_signal=True, **found.client_options)
+                client = stack.enter_context(worker)
+                self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")
+                client.wait_closed()
+        except (HedgerowError, OperationalError) as error:
+            raise CommandError(error) from error
+
+    @contextmanager
+    def _running_node(self, actors: Mapping[str, type]) -> Generator[None]:
+        """Runs a test node, which ignores the variables of a real cluster, and stops even if this process is killed."""
+        found = read_settings()
+        url, connection = urlsplit(found.server), connections[found.database]
+        if url.scheme != "http" or url.hostname not in ("127.0.0.1", "localhost"):
+            fix = 'unset HEDGEROW_SERVER and HEDGEROW["SERVER"], or run `manage.py hedgerow worker`'
+            raise CommandError(f"the project calls {found.server}, and not a node on this machine: {fix}")
+        flags = ["--workers", f"--http-addr=127.0.0.1:{url.port or 80}", *(f"--state-prefix={p}" for p in actors)]
+        with ExitStack() as stack:
+            if connection.vendor == "postgresql":
+                flags += stack.enter_context(store_flags(connection, found.schema))
+                place = f"the schema {found.schema} of the project's database"
+            else:
+                place = str(project_folder() / "hedgerow.db")
+                flags += ["--store", f"sqlite:{place}"]
+            try:
+                command = [*_find_command(), "test-node", *flags]
+            except RuntimeError as error:
+                raise CommandError(error) from None
+            # In its own session the node outlasts Ctrl-C, so the worker can detach. It stops when its stdin ends.
+            pipe = subprocess.PIPE
+            node = stack.enter_context(subprocess.Popen(command, stdin=pipe, stdout=pipe, start_new_session=True))
+            if node.stdout is None or not node.stdout.readline():
+                raise CommandError("the node did not start: see its error above")
+            self._say(f"A node runs at {found.server}, and keeps its data in {place}.")
+            yield
+
+    def _say(self, line: str) -> None:
+        self.stdout.write(line)
+        self.stdout.flush()

@@ -1,0 +1,84 @@
+// The Django app on the oldest supported Django. ../frameworks/django.test.ts has the servers, the newest Django and the loads.
+import { expect, test } from "bun:test";
+import { installedPython } from "../test-program.ts";
+import { APP_TESTS, addAppTests } from "./app-tests.ts";
+import { commandOf, outputOf, PAGE, Shop, stop, untilPrinted, untilShowing } from "./shop.ts";
+
+/** The first test may install Python's packages. */
+const TIMEOUT_MS = 420_000;
+
+const shopTest = (title: string, body: (shop: Shop) => Promise<void>): void =>
+  test(title, async () => body(await Shop.create(await installedPython())), TIMEOUT_MS);
+
+const QUEUE_HOLD = `
+from hedgerow.django import queue_call
+from shop.actors import Hold
+from shop.models import Order
+queue_call(Hold, Order.objects.create(show_id=1, seats=1).pk, Hold.start)`;
+
+const NEW_ACTOR = `
+import dataclasses, hedgerow
+@hedgerow.actor("bells/")
+@dataclasses.dataclass
+class Bell:
+    @hedgerow.method
+    def start(self, step: hedgerow.Step) -> None:
+        step.set_alarm(0)
+    def on_alarm(self, step: hedgerow.Step) -> None:
+        print("the bell rings")
+`;
+
+shopTest(`${PAGE}, "shop": its tests and those of the helpers reach no cluster`, async (shop) => {
+  const connections = await addAppTests(shop);
+  expect(await shop.run("python manage.py test")).toContain(`Ran ${APP_TESTS} tests`);
+  expect(connections()).toBe(0);
+  // The control: outside tests, the client calls that address.
+  await shop.shell("from hedgerow.django import cluster; cluster.get('a', timeout=1)", 1);
+  expect(connections()).toBeGreaterThan(0);
+});
+
+shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`, async (shop) => {
+  await shop.edit("shop/actors.py", "minutes=10", "seconds=0");
+  await shop.migrate(5);
+  expect(await shop.shell(QUEUE_HOLD, 1)).toMatch(/ImproperlyConfigured.*manage.py hedgerow dev/);
+  const dev = shop.start(commandOf("develop"));
+  await untilPrinted(dev, "The worker runs actors holds/; cron jobs sales-report.");
+  await shop.shell(QUEUE_HOLD);
+  await untilShowing(dev, async () => {
+    return (await shop.sql("SELECT FROM shop_order WHERE status = 'expired'")).length === 1;
+  });
+  expect(outputOf(dev)).not.toContain("Traceback");
+
+  await shop.append("shop/models.py", "a broken line");
+  await untilPrinted(dev, "SyntaxError");
+  await shop.append("shop/jobs.py", NEW_ACTOR);
+  await shop.edit("shop/models.py", "a broken line", "");
+  await untilPrinted(dev, "The worker runs actors holds/, bells/");
+  await shop.shell(
+    "from hedgerow.django import *; from shop.jobs import Bell; queue_call(Bell, 1, Bell.start)",
+  );
+  await untilPrinted(dev, "the bell rings");
+
+  dev.child.kill("SIGTERM");
+  expect(await dev.ended()).toBe(0); // the node has the same stderr, so it has ended too
+});
+
+shopTest(`${PAGE}, "mysite": on SQLite dev runs, and a queued call names the fix`, async (shop) => {
+  await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");
+  await shop.append("shop/jobs.py", NEW_ACTOR);
+  const dev = shop.start(commandOf("develop"));
+  await untilPrinted(dev, "The worker runs");
+  const calls = `from hedgerow.django import *; from shop.jobs import Bell
+get_actor(Bell, 1).call(Bell.start)
+queue_call(Bell, 1, Bell.start)`;
+  expect(await shop.shell(calls, 1)).toContain("is SQLite, and queues no calls: use PostgreSQL");
+  await untilPrinted(dev, "the bell rings");
+  expect(await stop(dev)).toBe(0);
+});
+
+shopTest("dev refuses another machine's cluster, and a wrong setting is named", async (shop) => {
+  shop.env.HEDGEROW_SERVER = "https://127.0.0.1:1";
+  expect(await shop.run(commandOf("develop"), 1)).toMatch(/^CommandError.*unset HEDGEROW_SERVER/);
+  await shop.append("mysite/settings.py", 'HEDGEROW = {"THREAD": 4}');
+  expect(await shop.run("python manage.py check", 1)).toContain("has no key 'THREAD': use SERVER");
+});

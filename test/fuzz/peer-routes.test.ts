@@ -1,6 +1,7 @@
 import { expect } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
+import { WorkerService } from "../../src/gen/hedgerow/v1/workers_pb.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { LEASE_MS } from "../simulation/scenarios/world.ts";
@@ -17,9 +18,11 @@ const LONGEST_MS = 60_000;
 
 test("a node serves all methods between nodes", () => {
   const served = new PeerWorld(1).leader.core.routes.map(({ method }) => nameOf(method));
+  // Only nodes with --workers serve WorkerService: see worker-routes.test.ts.
+  const others = [...CLIENT_SERVICES, WorkerService];
   const peers = SERVICES.filter(
     (service) =>
-      service.typeName.startsWith("hedgerow.") && !CLIENT_SERVICES.some((each) => each === service),
+      service.typeName.startsWith("hedgerow.") && !others.some((each) => each === service),
   );
   const methods = peers.flatMap((service) => service.methods.map(nameOf));
   // Batches and frames of links are not decoded by routes: peer-wire.test.ts, stream-frames.test.ts.

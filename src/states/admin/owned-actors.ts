@@ -110,8 +110,8 @@ export class OwnedActors {
   declaredAlarms({ key, prefix }: ActorCall): string[] {
     const { runner } = this.options;
     if (runner.awaitsProcess?.(prefix)) {
-      const problem = `the owner of ${JSON.stringify(key)} waits for its process`;
-      throw new HedgerowError("unavailable", `${problem}: try again`);
+      const problem = `the owner of ${JSON.stringify(key)} waits for a process with actors of ${prefix}`;
+      throw new HedgerowError("unavailable", `${problem}: start that service, and try again`);
     }
     return [
       ...(runner.alarmTimeoutMs(prefix, key) === null ? [] : [PLAIN_ALARM]),

@@ -146,17 +146,28 @@ spec:
             summary: "{{ $labels.instance }} lost the keys that it owned."
             description: The node stalled, or the database responded too late. Check the CPU limit and the latency of the database.
             runbook: docs/operate/runbook.md#the-leader-is-sick
+        # Each node counts the workers of all nodes that it reaches.
+        - alert: HedgerowWorkersMissing
+          expr: max by (namespace, job, prefix) (hedgerow_prefix_workers) == 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The actors under {{ $labels.prefix }} of {{ $labels.job }} have no worker."
+            description: Their calls fail, and their alarms and queued calls wait. Check that their service runs, and its log.
+            runbook: docs/operate/runbook.md#a-prefix-has-no-worker
         # A service that crashes again and again has a process most of the time.
+        # Only a node with --workers has hedgerow_unreached_worker_nodes, and it needs no process of its own.
         - alert: HedgerowProcessMissing
           expr: |
-            hedgerow_attached_processes == 0
+            (hedgerow_attached_processes == 0 unless hedgerow_unreached_worker_nodes)
               or increase(hedgerow_attachments_expired_total[15m]) > 2
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: "{{ $labels.instance }} has no attached process, or keeps losing its processes."
-            description: The service beside the node is down, crashes or hangs. Check its log, and run hedgerow status.
+            description: The attached service is down, crashes or hangs. Check its log, and run hedgerow status.
             runbook: docs/operate/runbook.md#a-node-has-no-process
         # The ranges of 3 minutes bridge a change of the leader, which reports all schedules.
         - alert: HedgerowScheduleFails

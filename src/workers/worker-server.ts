@@ -9,6 +9,7 @@ import { HedgerowError, usageError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
+import type { Family } from "../observe/families.ts";
 import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
@@ -18,6 +19,7 @@ import type { Worker } from "./worker.ts";
 import { WorkerDirectory } from "./worker-directory.ts";
 import { signatureOf } from "./worker-group.ts";
 import { WorkerHome } from "./worker-home.ts";
+import { workerMetrics } from "./worker-metrics.ts";
 import { WorkerPlacement } from "./worker-placement.ts";
 import { WorkerSteps } from "./worker-steps.ts";
 
@@ -157,6 +159,11 @@ export class WorkerServer extends AttachServer {
       active: takesSteps ? ["keys"] : [],
       standby: [],
     }));
+  }
+
+  override metrics(): Family[] {
+    const statePrefixes = this.node.log.statePrefixes.all();
+    return [...super.metrics(), ...workerMetrics(this.directory, statePrefixes)];
   }
 
   /** Sends each worker to another node as soon as its steps have ended. */

@@ -273,6 +273,27 @@ tests:
         exp_samples:
           - { labels: '{alertname="HedgerowProcessMissing", instance="down"}', value: 1 }
           - { labels: '{alertname="HedgerowProcessMissing", instance="crashing"}', value: 1 }
+  - name: a prefix without workers alerts, and neither a short gap nor a shared node without a process does
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x30" }
+      - { series: 'hedgerow_attached_processes{job="h", instance="a"}', values: "0x30" }
+      - { series: 'hedgerow_unreached_worker_nodes{job="h", instance="a"}', values: "0x30" }
+      - {
+          series: 'hedgerow_prefix_workers{job="h", instance="a", prefix="down/"}',
+          values: "2x10 0x20",
+        }
+      - {
+          series: 'hedgerow_prefix_workers{job="h", instance="a", prefix="gap/"}',
+          values: "2x10 0x2 2x17",
+        }
+      - { series: 'hedgerow_prefix_workers{job="h", instance="a", prefix="up/"}', values: "0x30" }
+      - { series: 'hedgerow_prefix_workers{job="h", instance="b", prefix="up/"}', values: "2x30" }
+    promql_expr_test:
+      - expr: count by (alertname, prefix) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="HedgerowWorkersMissing", prefix="down/"}', value: 1 }
   - name: handlers that keep failing alert, and rare failures do not
     interval: 1m
     input_series:

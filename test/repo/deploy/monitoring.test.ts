@@ -32,7 +32,7 @@ async function expressions(): Promise<string[]> {
 }
 
 test("alerts and dashboard use metrics that a node exposes", async () => {
-  const { url } = await serve(await testFolder(), ["--attach"]);
+  const { url } = await serve(await testFolder(), ["--workers"]);
   const page = await fetch(`${url}/metrics`);
   const exposed = parseExposition(await page.text());
   const used = (await expressions()).flatMap(
@@ -49,6 +49,7 @@ test.each([
   "hedgerow_grants_expired_total",
   "hedgerow_schedule_paused",
   "hedgerow_alarms",
+  "hedgerow_prefix_workers",
   "hedgerow_steps_total",
 ])("the dashboard shows %s", async (metric) => {
   expect(await read("dashboard.json")).toContain(`${metric}{`);

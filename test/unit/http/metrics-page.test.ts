@@ -3,6 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/hedgerow.ts";
+import { attach, keyState } from "../../../src/client/node.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
 import { InboxMetrics } from "../../../src/states/inbox/admin/inbox-metrics.ts";
@@ -69,13 +70,16 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
-  const flags = ["--attach", "--shards", "7", "--state-prefix", "games/", "--lease", "60s"];
+  const flags = ["--workers", "--shards", "7", "--state-prefix", "games/", "--lease", "60s"];
   const token = "0123456789abcdef";
-  const tokens = { HEDGEROW_CLIENT_TOKENS: `ro ${token},scope shop ${token}0 rw:shop/*` };
+  const tokens = { HEDGEROW_CLIENT_TOKENS: `rw ${token},scope shop ${token}0 rw:shop/*` };
   const { url } = await serve(await testFolder(), flags, undefined, tokens);
   const headers = { authorization: `Bearer ${token}` };
   const servedPage = async () => await (await fetch(`${url}/metrics`, { headers })).text();
   await until("the leader counts alarms", async () => (await servedPage()).includes('"games/"'));
+  const keyStates = { "games/": keyState({ initial: {}, onMessage() {} }) };
+  await using _worker = await attach(url, { token, keyStates });
+  await until("the worker is counted", async () => (await servedPage()).includes('version="1"'));
   // A metric without samples shows no labels.
   const families = [
     ...parseExposition(await servedPage()),

@@ -3,25 +3,34 @@ import { HedgerowError } from "../errors.ts";
 import type {
   AttachReportSchema,
   HandlerFailureSchema,
-  NodeProcessesSchema,
   ProcessStatusSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type HandlerSet, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { Gossip } from "../members/gossip.ts";
 import type { Owners } from "../owners/owners.ts";
 import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import type { ProcessHandlers } from "./handlers/handler-comparisons.ts";
 import { findHandlerGaps, type HandlerGap } from "./handlers/handler-gaps.ts";
+import { mergeWorkerReports, type WorkerReport } from "./worker-report.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
 
 type AttachReport = MessageInitShape<typeof AttachReportSchema>;
-type NodeProcesses = MessageInitShape<typeof NodeProcessesSchema>;
+interface NodeProcesses {
+  readonly address: string;
+  readonly processes?: MessageInitShape<typeof ProcessStatusSchema>[];
+  readonly error?: string;
+  readonly lastHandlerFailure?: MessageInitShape<typeof HandlerFailureSchema> | undefined;
+  readonly workers?: WorkerReport | undefined;
+}
 
 /** The parts of a status that concern processes. */
 export interface ProcessReport {
   /** Absent if no asked node is known to run with `--attach`. */
   readonly attach?: AttachReport | undefined;
   readonly handlerGaps?: HandlerGap[];
+  /** Absent if no asked node is known to run with `--workers`. */
+  readonly workers?: WorkerReport | undefined;
 }
 
 /** A member's response. A member that is silent or of an older release has no handler sets. */
@@ -43,6 +52,9 @@ export interface ProcessReporterOptions {
   readonly needsOwners: () => boolean;
   /** This node's attached processes; undefined without `--attach`. */
   readonly processes: () => MessageInitShape<typeof ProcessStatusSchema>[] | undefined;
+  /** This node's workers; undefined without `--workers`. */
+  readonly workers: () => WorkerReport | undefined;
+  readonly hasStatePrefixes: () => boolean;
   /** The handlers of these processes, or else this node's own. */
   readonly handlerSets: () => HandlerSet[];
   /** Whether the process that is active for the leadership has a `whileLeader` task. */
@@ -68,18 +80,18 @@ export class ProcessReporter {
   /** Compares handlers only if it asks the other members. Concurrent callers share the requests. Never rejects. */
   async report(asksOthers: boolean): Promise<ProcessReport> {
     const { address, handlerSets } = this.options;
-    if (!asksOthers) return { attach: this.#attachReport([this.#own() ?? []].flat()) };
+    if (!asksOthers) {
+      const own = this.#own();
+      return { attach: this.#attachReport(own ? [own] : []), workers: own?.workers };
+    }
     const others = await this.#askOthers();
     const members = [{ address, node: this.#own(), handlerSets: handlerSets() }, ...others].sort(
       (a, b) => (a.address < b.address ? -1 : 1),
     );
     return {
       attach: this.#attachReport(members.flatMap(({ node }) => node ?? [])),
-      handlerGaps: findHandlerGaps(
-        members.flatMap((member) =>
-          member.handlerSets.map((set) => ({ ...set, address: member.address })),
-        ),
-      ),
+      handlerGaps: findHandlerGaps(members.flatMap(comparedHandlersOf)),
+      workers: workerReportOf(members),
     };
   }
 
@@ -90,13 +102,15 @@ export class ProcessReporter {
     return {
       nodes,
       shardsWithoutOwner: owners.reduce((rest, owner) => rest - owner.shards.length, shards),
+      hasStatePrefixes: this.options.hasStatePrefixes(),
     };
   }
 
   #own(): NodeProcesses | undefined {
     const processes = this.options.processes();
     const lastHandlerFailure = this.options.lastHandlerFailure();
-    return processes && { address: this.options.address, processes, lastHandlerFailure };
+    const workers = this.options.workers();
+    return processes && { address: this.options.address, processes, lastHandlerFailure, workers };
   }
 
   #askOthers(): Promise<MemberProcesses[]> {
@@ -128,4 +142,17 @@ export class ProcessReporter {
       return { address, node: isOlder ? undefined : { address, error: code }, handlerSets: [] };
     }
   }
+}
+
+/** A step goes to a worker that has its handler, so workers may differ. Without roles, only their missing prefixes are gaps. */
+function comparedHandlersOf({ address, node, handlerSets }: MemberProcesses): ProcessHandlers[] {
+  return handlerSets.map((set) => ({ ...set, address, ...(node?.workers && { roles: [] }) }));
+}
+
+function workerReportOf(members: readonly MemberProcesses[]): WorkerReport | undefined {
+  const reports = members.flatMap(({ node }) => node?.workers ?? []);
+  if (reports.length === 0) return undefined;
+  const owners = members.flatMap(comparedHandlersOf).filter(({ roles }) => roles.includes("keys"));
+  const served = owners.flatMap(({ states }) => states.map(({ prefix }) => prefix));
+  return mergeWorkerReports(reports, new Set(served));
 }

@@ -2,11 +2,13 @@ import type { AttachServer } from "../attach/attach-server.ts";
 import type { StatePrefixes } from "../keys/state-prefixes/state-prefixes.ts";
 import { PeerState } from "../members/member.ts";
 import type { Owners } from "../owners/owners.ts";
+import type { WorkerServer } from "../workers/worker-server.ts";
 import { ClusterReporter, type ClusterReporterOptions } from "./cluster-reporter.ts";
 import { HandlerGapWarner } from "./handlers/handler-gap-warner.ts";
 import { nodeHandlers } from "./handlers/node-handlers.ts";
 import type { PartContext } from "./node-part.ts";
 import { ProcessReporter } from "./process-reporter.ts";
+import { reportNodeWorkers } from "./worker-report.ts";
 
 /** The parts that describe the cluster for `status`, `doctor` and the dashboard. */
 export interface ReportParts {
@@ -18,6 +20,7 @@ interface ReportPartsOptions extends PartContext, Pick<ClusterReporterOptions, "
   /** The rest of the node. It is not complete yet, so only callbacks may read it. */
   readonly node: ClusterReporterOptions["node"] & {
     readonly attachServer: AttachServer | null;
+    readonly workers: WorkerServer | null;
     readonly statePrefixes: StatePrefixes | null;
   };
   readonly hasStore: boolean;
@@ -31,12 +34,22 @@ export function createReportParts(options: ReportPartsOptions): ReportParts {
   const { clock } = runtime;
   const reporter = add(new ClusterReporter({ runtime, peers, limits, config, gossip, node }));
   const createdAt = clock.now();
+  const statePrefixes = () => node.statePrefixes?.all() ?? [];
   const ownHandlerSet = () =>
     nodeHandlers(config, {
       ageMs: clock.now() - createdAt,
       mayLead: hasStore,
       mayOwn: owners !== null && gossip.state === PeerState.PARTICIPANT,
-      hasStates: Boolean(node.statePrefixes?.all().length),
+      hasStates: statePrefixes().length > 0,
+    });
+  const ownWorkers = ({ home, directory }: WorkerServer) =>
+    reportNodeWorkers({
+      address: config.address,
+      statePrefixes: statePrefixes(),
+      workers: [...home.all()].flatMap(({ takesSteps, attachment }) =>
+        takesSteps ? attachment : [],
+      ),
+      unreachedHomes: directory.unreachedHomes,
     });
   const processReporter = add(
     new ProcessReporter({
@@ -46,6 +59,8 @@ export function createReportParts(options: ReportPartsOptions): ReportParts {
       owners,
       needsOwners: () => node.attachServer?.mode.isOptional !== true,
       processes: () => (node.attachServer?.isUnused ? undefined : node.attachServer?.processes()),
+      workers: () => (node.workers === null ? undefined : ownWorkers(node.workers)),
+      hasStatePrefixes: () => statePrefixes().length > 0,
       handlerSets: () => node.attachServer?.handlerSets() ?? [ownHandlerSet()],
       hasLeaderTask: () => node.attachServer?.hasLeaderTask ?? false,
       lastHandlerFailure: () => node.attachServer?.handlerFailures.reportLast(),

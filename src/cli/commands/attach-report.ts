@@ -1,4 +1,8 @@
-import type { AttachReport, ProcessStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  AttachReport,
+  ProcessStatus,
+  StatusResponse,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 
 const LEADERSHIP = "leadership";
 
@@ -62,12 +66,21 @@ export function summarizeProcesses(processes: readonly ProcessJson[]): string {
   return [...holders, ...(rest === 0 ? [] : [`${rest} more`])].join(", ");
 }
 
-/** The problem and its fix; null if all keys have an owner. */
-export function ownerlessKeysProblem(report: AttachReport): [problem: string, fix: string] | null {
-  const count = report.shardsWithoutOwner;
+/** The problem and its fix; null if all keys have an owner, or if nodes with `--workers` wait for the first worker. */
+export function ownerlessKeysProblem({
+  attach,
+  workers,
+}: Pick<StatusResponse, "attach" | "workers">): [problem: string, fix: string] | null {
+  const count = attach?.shardsWithoutOwner ?? 0;
   if (count === 0) return null;
+  const problem = `the keys of ${count} shard${count === 1 ? "" : "s"} have no owner`;
+  if (workers !== undefined) {
+    const hasWorker = workers.prefixes.some(({ versions }) => versions.length > 0);
+    return hasWorker ? [problem, "try again in a few seconds, then read the nodes' logs"] : null;
+  }
+  if (attach?.hasStatePrefixes) return [problem, "start a service with actors, and attach it"];
   return [
-    `the keys of ${count} shard${count === 1 ? "" : "s"} have no owner`,
+    problem,
     "attach a process with a handler, task or observer for keys, or remove --shards",
   ];
 }

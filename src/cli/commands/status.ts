@@ -10,6 +10,13 @@ import {
   withOneLeader,
 } from "./attach-report.ts";
 import { memberRows, membersJson } from "./members.ts";
+import {
+  cutLinkProblems,
+  noWorkerProblem,
+  withoutWorkerNodes,
+  workerReportJson,
+  workerReportRows,
+} from "./worker-report.ts";
 
 export default command({
   flags: CLIENT_FLAGS,
@@ -17,7 +24,17 @@ export default command({
     const status = await withClient(context, config, (client) =>
       client.status({ askReadiness: true, askProcesses: true }),
     );
-    const { node, leader, isLeader, token, goLeader, problem = "", logFormat, attach } = status;
+    const {
+      node,
+      leader,
+      isLeader,
+      token,
+      goLeader,
+      problem = "",
+      logFormat,
+      attach,
+      workers,
+    } = status;
     const gaps = status.handlerGaps.map(({ role, cause, problem, fix }) => ({
       role,
       cause,
@@ -36,11 +53,16 @@ export default command({
         logFormat,
         members: membersJson(status),
         ...(attach && { attach: attachReportJson(attach) }),
+        ...(workers && { workers: workerReportJson(workers) }),
         ...(gaps.length > 0 && { handlerGaps: gaps }),
       });
       return;
     }
-    const ownerless = attach && ownerlessKeysProblem(attach);
+    const warnings = [
+      ownerlessKeysProblem(status),
+      ...cutLinkProblems(workers?.cutLinks ?? []),
+      ...(workers?.prefixes.map(noWorkerProblem) ?? []),
+    ].filter((warning) => warning !== null);
     context.stdout.write(
       table([
         ["node", node],
@@ -50,7 +72,7 @@ export default command({
           : ["scope", status.scope],
         ...(problem === "" ? [] : [["not ready", problem]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
-        ...(ownerless ? [["warning", ownerless.join(": ")]] : []),
+        ...warnings.map((warning) => ["warning", warning.join(": ")]),
         ...gaps.map((gap) => [
           gap.cause === "rollout" ? "note" : "warning",
           `${gap.problem}: ${gap.fix}`,
@@ -59,7 +81,9 @@ export default command({
       ]),
     );
     context.stdout.write(`\n${table(memberRows(status))}`);
-    if (attach !== undefined)
-      context.stdout.write(`\n${table(attachReportRows(withOneLeader(attach, leader)))}`);
+    const sidecars = withoutWorkerNodes(attach);
+    if (sidecars !== undefined)
+      context.stdout.write(`\n${table(attachReportRows(withOneLeader(sidecars, leader)))}`);
+    if (workers?.prefixes.length) context.stdout.write(`\n${table(workerReportRows(workers))}`);
   },
 });

@@ -30,6 +30,8 @@ export interface NodeRow {
   readonly note: string;
   /** The attached processes. Absent without `--attach`, and if the node does not respond. */
   readonly processes?: readonly ProcessJson[];
+  /** Number of the attached workers. With `--workers` it replaces `processes`. */
+  readonly workers?: number;
 }
 
 /** State of a node's process. */
@@ -54,7 +56,7 @@ export function nodeRow(
   const how = exit?.signal ?? `exit code ${exit?.code}`;
   // A killed node logs nothing more, so its last line would be mistaken for the cause.
   const cause = lastLine === "" || how === "SIGKILL" ? `${how}` : `${how}: ${lastLine}`;
-  const processes = shown?.attach?.nodes[0]?.processes.map(processJson);
+  const own = shown?.attach?.nodes[0];
   return {
     node: planned.number,
     http: httpUrl(planned),
@@ -65,7 +67,8 @@ export function nodeRow(
     pid,
     state,
     note: state === "dead" ? cause : "",
-    ...(processes && { processes }),
+    ...(own?.workers && { workers: own.processes.length }),
+    ...(own && !own.workers && { processes: own.processes.map(processJson) }),
   };
 }
 

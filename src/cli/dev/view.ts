@@ -51,11 +51,12 @@ class LineView implements DevView {
 }
 
 function plainLine(row: NodeRow, reported: string): string {
-  const { node, state, note, role, http, peer, members, token, pid, processes } = row;
+  const { node, state, note, role, http, peer, members, token, pid, processes, workers } = row;
   const known = role === "" ? "" : `  ${role}, members ${members}, token ${token}`;
   const why = note === "" || note === reported ? "" : ` (${oneLine(note)})`;
   const attached = processes ? `  attached: ${oneLine(summarizeProcesses(processes))}` : "";
-  return `node ${node} ${state}${why}${known}  ${http}  peer ${peer}  pid ${pid}${attached}\n`;
+  const working = workers === undefined ? "" : `  workers ${workers}`;
+  return `node ${node} ${state}${why}${known}  ${http}  peer ${peer}  pid ${pid}${attached}${working}\n`;
 }
 
 /** Columns by importance. A narrow terminal omits the last ones. */
@@ -148,14 +149,15 @@ function fittingTable(rows: readonly string[][], width: number): string[] {
 /** The heading, and the cells of each row. */
 function tableCells(rows: readonly NodeRow[]): string[][] {
   const all = [HEADING, ...rows.map(cells)];
-  if (rows.every(({ processes }) => processes === undefined)) return all;
-  const column = ["ATTACHED", ...rows.map(attachedCell)];
+  const hasWorkers = rows.some(({ workers }) => workers !== undefined);
+  if (!hasWorkers && rows.every(({ processes }) => processes === undefined)) return all;
+  const column = [hasWorkers ? "WORKERS" : "ATTACHED", ...rows.map(attachedCell)];
   return all.map((row, index) => row.toSpliced(ATTACHED_COLUMN, 0, column[index] ?? ""));
 }
 
 /** Omits the names of the processes, which would not fit in 80 columns. */
-function attachedCell({ processes }: NodeRow): string {
-  if (processes === undefined) return "";
+function attachedCell({ processes, workers }: NodeRow): string {
+  if (processes === undefined) return `${workers ?? ""}`;
   if (processes.length === 0) return "none";
   const roles = processes.flatMap(exclusiveRoles).join(", ");
   return roles === "" ? `${processes.length}` : `${processes.length}: ${roles}`;

@@ -40,7 +40,7 @@ export function checkCluster(
     ),
     ...(holder === undefined || isAddressShared ? [] : [checkLeaders(responses, holder)]),
     checkClocks(asked.address, nodes),
-    checkSettings(responses),
+    ...checkSettings(responses, attached),
     ...checkHedgePeers(responses),
     checkReleases(nodes),
     ...(holder === undefined ? [] : checkHandlers(responses, attached)),
@@ -108,7 +108,10 @@ function checkClocks(asked: string, nodes: readonly NodeReport[]): Finding {
   return failed("nodes' clocks", views.join("; "), "synchronize the clocks, for example with NTP");
 }
 
-function checkSettings(responses: readonly NodeResponse[]): Finding {
+function checkSettings(
+  responses: readonly NodeResponse[],
+  attached: readonly NodeProcesses[],
+): Finding[] {
   const keys = new Set(responses.flatMap(({ settings }) => Object.keys(settings)));
   const differing = [...keys].flatMap((key) => {
     const reporting = responses.filter(({ settings }) => key in settings);
@@ -117,10 +120,29 @@ function checkSettings(responses: readonly NodeResponse[]): Finding {
     const views = values.map(
       ([value, nodes]) => `${value === "" ? "not set" : value} at ${addressesOf(nodes)}`,
     );
-    return [`${flagName(key)} is ${views.join(", ")}`];
+    const isHarmless = key === "inbox" || (key === "shards" && isFromWorkers(reporting, attached));
+    return [{ isHarmless, text: `${flagName(key)} is ${views.join(", ")}` }];
   });
-  if (differing.length === 0) return passed("settings", "all reporting nodes agree");
-  return failed("settings", differing.join("; "), "give all nodes the same");
+  if (differing.length === 0) return [passed("settings", "all reporting nodes agree")];
+  return [...Map.groupBy(differing, ({ isHarmless }) => isHarmless)].map(([isHarmless, alike]) => {
+    const problem = alike.map(({ text }) => text).join("; ");
+    return isHarmless
+      ? passed("settings", `warning: ${problem}: finish the rollout, or give all nodes the same`)
+      : failed("settings", problem, "give all nodes the same");
+  });
+}
+
+/** Whether only nodes with `--workers` have shards, all the same number. That flag implies them, and comes by a rollout. */
+function isFromWorkers(
+  responses: readonly NodeResponse[],
+  attached: readonly NodeProcesses[],
+): boolean {
+  const sharded = responses.filter(({ settings }) => settings.shards !== "");
+  // A node that has not listed its processes in time may have the flag.
+  const mayHaveFlag = (at: string) =>
+    attached.some(({ address, workers, error }) => address === at && (workers || error));
+  const counts = new Set(sharded.map(({ settings }) => settings.shards));
+  return counts.size === 1 && sharded.every(({ address }) => mayHaveFlag(address));
 }
 
 function checkHedgePeers(responses: readonly NodeResponse[]): Finding[] {

@@ -8,7 +8,6 @@ import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { describeZoneRules } from "../../schedules/zone-rules.ts";
 import { OpenServers, type ServerChoice } from "../client.ts";
 import { command } from "../command.ts";
-import { withOneLeader } from "../commands/attach-report.ts";
 import type { CliContext } from "../context.ts";
 import { checkAlarms } from "./alarms.ts";
 import { AskedNode } from "./asked-node.ts";
@@ -28,6 +27,7 @@ import { checkProcesses } from "./processes.ts";
 import { checkSharedSchedules } from "./schedules.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
 import { checkScopes, checkTokens } from "./tokens.ts";
+import { checkWorkers } from "./workers.ts";
 import { interruptible } from "../exit.ts";
 import { JSON_FLAG, SERVE_FLAGS, SERVER_FLAGS, type ServeConfig } from "../flags.ts";
 import { checkListeners } from "../serve/listeners.ts";
@@ -105,7 +105,8 @@ export default command({
       ...checkTokens(answered?.cluster?.nodes ?? []),
       ...(await checkScopes(config)),
       ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
-      ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
+      ...checkProcesses(answered),
+      ...checkWorkers(answered),
       ...(running === null
         ? []
         : await asking.race(checkNodeAlarms(context, node.choice, running))),

@@ -5,9 +5,11 @@ import type {
   DeleteRequest,
   FeedItem,
   Fence,
+  PrefixWorkers,
   SchedulesResponse,
   StatusResponse,
   StatusResponseSchema,
+  WorkerReport,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { CLIENT_METHODS as methods } from "../../rpc/client-services.ts";
 import { foreignPartsOf } from "../../rpc/foreign-parts.ts";
@@ -190,7 +192,24 @@ function visibleStatus(
   // Clients take a node without settings for one of 0.1.0.
   const settings = { lease: status.settings?.lease };
   const kept = { node, leader, isLeader, goLeader, members, logFormat, logTime, problem };
-  return { ...kept, inboxId: status.inboxId, settings, scope: scope.name };
+  const workers = status.workers && visibleWorkers(scope, status.workers);
+  return { ...kept, inboxId: status.inboxId, settings, workers, scope: scope.name };
+}
+
+/** The prefixes that the scope may read or call. Only a scope that may serve a prefix sees the names of its workers. */
+function visibleWorkers(scope: Scope, { prefixes }: WorkerReport): Pick<WorkerReport, "prefixes"> {
+  const visible = prefixes.filter(
+    ({ prefix }) => scope.coversPrefix("read", prefix) || scope.coversPrefix("call", prefix),
+  );
+  const withoutNames = (each: PrefixWorkers) => ({
+    ...each,
+    versions: each.versions.map((version) => ({ ...version, names: [] })),
+  });
+  return {
+    prefixes: visible.map((each) =>
+      scope.coversPrefix("write", each.prefix) ? each : withoutNames(each),
+    ),
+  };
 }
 
 /** The lock of a schedule counts as the schedule, since its job fences with that lock. */

@@ -61,6 +61,10 @@ const CLUSTER = `
     <div class="title"><h2>Attached processes</h2><small id="processes-note"></small></div>
     ${table("processes", "Table of attached processes", "Node", "Process", "Active for", "Standby for")}
   </section>
+  <section id="workers" class="wide" aria-label="Workers" hidden>
+    <h2>Workers</h2>
+    ${table("prefix-workers", "Table of workers", "Prefix", "Version", "Workers", "Processes")}
+  </section>
   <section id="owners" class="wide" aria-label="Owners" hidden>
     <div class="title"><h2>Owners</h2><small id="owners-note"></small></div>
     <ul id="shards"></ul>

@@ -87,6 +87,15 @@ describe("the live table", () => {
     ]);
   });
 
+  test("with --workers, a column has the number of each node's workers", () => {
+    const { view, written } = viewOf();
+    view.update([
+      { ...row({}, status), workers: 300 },
+      { ...row({}, status), workers: 0 },
+    ]);
+    expect(written.text).toMatch(/HEALTH +WORKERS .*\n.*ready +300 .*\n.*ready +0 /);
+  });
+
   test("with --attach, 80 columns also have the number and the roles of the attached processes", () => {
     const { view, written } = viewOf();
     const processes = [

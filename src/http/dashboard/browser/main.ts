@@ -69,7 +69,7 @@ function showHealth(failure: string | null, status: Status | undefined): void {
   showText("live", failure ?? (problem === "" ? "live" : "not ready"));
   byId("live").className = failure === null && problem === "" ? "state good" : "state bad";
   const goProblem = `the leader ${goLeader} is a node of Go's hedge or spindle: see docs/operate/from-hedge.md`;
-  const scopeProblem = `the scope ${scope} sees only the leader and the members here: for the rest, change to an rw or ro token`;
+  const scopeProblem = `the scope ${scope} sees only the leader, the members and its workers here: for the rest, change to an rw or ro token`;
   const reason = problem || (goLeader && goProblem) || (scope && scopeProblem);
   showText("problem", reason);
   byId("problem").hidden = reason === "";

@@ -4,6 +4,7 @@ import { addressLabel, byId, counted, element, row, show, showText } from "./dom
 import { showHandlerProblems } from "./message-failures.ts";
 import { Poller } from "./poller.ts";
 import { now } from "./time.ts";
+import { showWorkers } from "./workers.ts";
 
 /** Pauses in milliseconds. Each read makes the node ask all members. */
 const EVERY_MS = 2_000;
@@ -17,26 +18,30 @@ let lastReadAt = 0;
 /** Lists the processes of the members with `--attach`, or hides the section if there is no such member. */
 export const processesPoller = new Poller(async () => {
   try {
-    const { attach, leader = "", handlerGaps = [] } = await call("Status", { askProcesses: true });
+    const status = await call("Status", { askProcesses: true });
+    const { attach, workers, leader = "", handlerGaps = [] } = status;
     const { nodes = [], shardsWithoutOwner = 0 } = attach ?? {};
     [last, lastReadAt] = [nodes, now()];
     showLeadingProcess(leader);
     showHandlerProblems(nodes, handlerGaps);
-    byId("attached").hidden = attach === undefined;
-    if (attach === undefined) return handlerGaps.length > 0 ? EVERY_MS : WITHOUT_ATTACH_MS;
+    showWorkers(workers);
+    const sidecars = nodes.filter((node) => node.workers === undefined);
+    byId("attached").hidden = sidecars.every(({ error }) => error);
+    if (attach === undefined)
+      return workers || handlerGaps.length > 0 ? EVERY_MS : WITHOUT_ATTACH_MS;
     const ownerless = `${counted(shardsWithoutOwner, "shard")} without an owner: attach a process for keys`;
     showText("processes-note", shardsWithoutOwner === 0 ? "" : ownerless);
-    show("processes", ...nodes.flatMap((node) => processRows(node, node.address === leader)));
+    show("processes", ...sidecars.flatMap((node) => processRows(node, node.address === leader)));
   } catch (error) {
     showText("processes-note", reasonOf(error));
   }
   return EVERY_MS;
 });
 
-/** Name of the node's active process for a role; null if it has none; undefined without `--attach` or a response. */
+/** Name of the node's active process for a role; null if it has none; undefined without `--attach` or a response, and with `--workers`. */
 export function activeProcess(address: string, role: string): string | null | undefined {
   const node = last.find((each) => each.address === address);
-  if (node === undefined || node.error) return undefined;
+  if (node === undefined || node.error || node.workers) return undefined;
   const process = node.processes?.find(({ active }) => active?.includes(role));
   return process === undefined ? null : process.name || "unnamed";
 }

@@ -88,7 +88,9 @@ test("doctor names the fix for a node without a process, and for keys without an
   const { url, peer } = await attachingNode(WITH_SHARDS);
   const ownerless = `the keys of ${SHARDS} shards have no owner: attach a process with a handler`;
   expect(await doctor(url)).toEqual([
-    expect.stringContaining(`FAIL ${peer} runs with --attach, but has no process: start the`),
+    expect.stringContaining(
+      `FAIL ${peer} works for a service beside it, but has no process: start the`,
+    ),
     expect.stringContaining(`FAIL ${ownerless}`),
   ]);
   expect(await status(url)).toContain(ownerless);
@@ -104,6 +106,16 @@ test("doctor names the fix for a node without a process, and for keys without an
   expect(await doctor(url)).toEqual([`ok ${peer}: worker/1 (keys), 1 more`]);
   await owner.detach(0n);
   await until(async () => (await reportAt(url)).shardsWithoutOwner === SHARDS);
+});
+
+test("with only --state-prefix, doctor and status name no flag that was not given", async () => {
+  const { url } = await serve(await testFolder(), ["--state-prefix", "games/"]);
+  const findings = await doctor(url);
+  expect(findings).toEqual([
+    expect.stringContaining("has no process"),
+    expect.stringContaining("have no owner: start a service with actors"),
+  ]);
+  expect([...findings, await status(url)].join()).not.toMatch(/--attach|--shards/);
 });
 
 test("doctor compares the handlers of an attached process with the callback of another node", async () => {

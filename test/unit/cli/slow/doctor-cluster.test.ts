@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { NODE_COMMANDS } from "../../../../src/cli/dev/node-commands.ts";
 import { checkCluster } from "../../../../src/cli/doctor/cluster.ts";
-import { NodeReportSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  NodeProcessesSchema,
+  NodeReportSchema,
+} from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Finding } from "../../../../src/observe/finding.ts";
 import { RELEASE_3CA1CB9 } from "../../../kit/released.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
@@ -172,3 +175,32 @@ describeWithPostgres("on PostgreSQL", () => {
     expect(failure).toMatch(/^leader: no node that responds leads: .*database/);
   });
 });
+
+test.each([
+  ["--inbox", { inbox: "" }, { inbox: "subs/=billing" }, false, [true]],
+  [
+    "--inbox and another flag",
+    { inbox: "", keepAge: "" },
+    { inbox: "a/", keepAge: "1h" },
+    false,
+    [true, false],
+  ],
+  ["the shards that --workers implies", { shards: "" }, { shards: "251" }, true, [true]],
+  ["--shards without --workers", { shards: "" }, { shards: "251" }, false, [false]],
+  ["the number of shards, with --workers", { shards: "7" }, { shards: "251" }, true, [false]],
+])(
+  "nodes differ in %s: doctor fails only for what no rollout may change",
+  (_, before, after, hasWorkers, verdicts) => {
+    const nodes = [before, after].map((settings, at) =>
+      create(NodeReportSchema, { address: `a:${at}`, condition: { settings } }),
+    );
+    const attached = hasWorkers
+      ? [create(NodeProcessesSchema, { address: "a:1", workers: {} })]
+      : [];
+    const findings = checkCluster(nodes, undefined, attached).filter(
+      ({ check }) => check === "settings",
+    );
+    expect(findings.map(({ ok }) => ok)).toEqual([...verdicts]);
+    for (const { ok, says } of findings) expect(says.startsWith("warning: ")).toBe(ok);
+  },
+);

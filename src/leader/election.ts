@@ -23,7 +23,12 @@ import {
 import { PartitionDetector } from "./partition-detector.ts";
 import { SharedAddressDetector } from "./shared-address-detector.ts";
 import { YieldRequestLog } from "./yield-request-log.ts";
-import { countedAskers, mustYield, readYieldRequests } from "./yield-requests.ts";
+import {
+  countedAskers,
+  mustYield,
+  readYieldRequests,
+  type YieldRequest,
+} from "./yield-requests.ts";
 
 const ANNOUNCE_TIMEOUT_MS = 500;
 /** Maximum token of a hint that a takeover exceeds. A faulty peer must not use up the row's valid tokens. */
@@ -79,6 +84,7 @@ export class Election {
   #recheckedAt = Number.NEGATIVE_INFINITY;
   #isAskedToYield = false;
   #hasJoined = false;
+  #isBetterLeader: (address: Address) => boolean = () => false;
   #firstAttempt: PromiseWithResolvers<void> | null = null;
 
   constructor(private readonly options: ElectionOptions) {
@@ -254,6 +260,11 @@ export class Election {
     directory.learn({ address: writer, token, released: ageMs === Infinity });
   }
 
+  /** Makes this node yield to a single asking node for which `isBetter` holds: DESIGN.md. */
+  yieldTo(isBetter: (address: Address) => boolean): void {
+    this.#isBetterLeader = isBetter;
+  }
+
   /** Stops pinging the leader, and withdraws a request that the leader yields. */
   stopMonitoring(): Promise<void> {
     return this.#monitor.stop();
@@ -286,7 +297,7 @@ export class Election {
     if (token !== null) await this.#announce(token, true);
   }
 
-  /** Whether the nodes that ask this one to yield outnumber the nodes that it reaches. */
+  /** Whether the nodes that ask this one to yield outnumber the nodes that it reaches, or one would be a better leader. */
   async #mustYield(call: CallOptions): Promise<boolean> {
     const { store, lockName, self, leaseMs, reached } = this.options;
     const asked = { lockName, holder: self };
@@ -294,7 +305,10 @@ export class Election {
     this.#isAskedToYield = requests.length > 0;
     this.#requestLog.update(this.isLeader ? requests : []);
     if (this.isLeader) this.partitions.onRequests(requests);
-    return mustYield(self, reached(), countedAskers(requests));
+    const isBetter = ({ asker, isIsolated }: YieldRequest) =>
+      this.#isBetterLeader(asker) &&
+      (isIsolated !== true || reached().every((at) => at === self || at === asker));
+    return mustYield(self, reached(), countedAskers(requests)) || requests.some(isBetter);
   }
 
   #onRow(row: LockRow): void {

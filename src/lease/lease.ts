@@ -264,7 +264,7 @@ export class Lease implements Leadership {
     while (!this.#stopping && !this.#hasEnded) {
       this.stats.iterations++;
       if (this.#yields && this.#state.kind === "leading") {
-        await this.#release("more nodes ask this one to yield than it reaches");
+        await this.#release("other nodes ask this one to yield");
         continue;
       }
       const step = leaseState.nextStep(this.#state, this.#now(), this.#takeoverDelayMs);

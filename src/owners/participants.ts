@@ -17,18 +17,26 @@ export interface Participant {
   readonly grants?: true | undefined;
   /** Grows when the process joins or leaves the placement, and orders its announcements. Older releases have none. */
   readonly revision?: number | undefined;
+  /** Whether the node is the home of a worker. Absent: the node runs without `--workers`. */
+  readonly hasWorker?: boolean | undefined;
+}
+
+/** Another node's session, as a renewal has read it. */
+export interface SeenSession extends Participant {
+  /** Changes with each renewal of the session. */
+  readonly heartbeatId: string;
 }
 
 export function encodeParticipant(participant: Participant): string {
-  const { address, endpoint, incarnation, missing, grants, revision } = participant;
-  return JSON.stringify({ address, endpoint, incarnation, missing, grants, revision });
+  const { address, endpoint, incarnation, missing, grants, revision, hasWorker } = participant;
+  return JSON.stringify({ address, endpoint, incarnation, missing, grants, revision, hasWorker });
 }
 
 /** Returns null if the text describes no participant. */
 export function decodeParticipant(info: string): Participant | null {
   try {
     const fields = JSON.parse(info) as Partial<Participant>;
-    const { address, endpoint, incarnation, missing, grants, revision } = fields;
+    const { address, endpoint, incarnation, missing, grants, revision, hasWorker } = fields;
     const isValid =
       typeof address === "string" &&
       typeof incarnation === "number" &&
@@ -40,6 +48,7 @@ export function decodeParticipant(info: string): Participant | null {
     const optional = {
       ...(grants === true && { grants }),
       ...(Number.isSafeInteger(revision) && { revision }),
+      ...(typeof hasWorker === "boolean" && { hasWorker }),
     };
     return { address, endpoint, incarnation, missing, ...optional };
   } catch {

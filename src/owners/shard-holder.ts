@@ -15,6 +15,7 @@ import {
   encodeParticipant,
   type Participant,
   Participants,
+  type SeenSession,
 } from "./participants.ts";
 import type { ShardPlacement } from "./shard-placement.ts";
 import { Reachability } from "./reachability.ts";
@@ -42,6 +43,14 @@ export interface ShardStats {
   readonly lost: number;
   /** Number of times that the node lost the session that holds its shards. */
   readonly sessionsLost: number;
+}
+
+/** The part of a node with `--workers` that decides by the sessions whether the node takes shards. */
+export interface WorkerSessions {
+  /** Whether this node is the home of a worker. Each renewal writes that into the session. */
+  readonly hasWorker: () => boolean;
+  /** Called after each renewal with the sessions of the other nodes. */
+  readonly onSessions: (others: readonly SeenSession[]) => void;
 }
 
 interface ShardHolderOptions extends Omit<
@@ -96,6 +105,7 @@ export class ShardHolder {
   readonly #asked = new Set<string>();
   readonly #reachability: Reachability;
   #self: Omit<Participant, "missing">;
+  #workers: WorkerSessions | null = null;
   /** Whether more nodes fail to reach this node than it reaches. This node then leaves its shards to the others. */
   #isCutOff = false;
   /**
@@ -159,6 +169,16 @@ export class ShardHolder {
   /** Records in the session that attached processes get this node's shards. Call it before `participate`. */
   markAsGranter(): void {
     this.#self = { ...this.#self, grants: true };
+  }
+
+  /** Records in the session that this node runs with `--workers`. Call it before `participate`. */
+  markAsHome(workers: WorkerSessions): void {
+    this.#workers = workers;
+  }
+
+  /** Frees all shards at once, for nodes that cannot ask this one for them. Leave the placement first. */
+  abandonShards(): void {
+    this.#session.replace();
   }
 
   get stats(): ShardStats {
@@ -308,7 +328,8 @@ export class ShardHolder {
 
   get #participant(): Participant {
     const endpoint = this.#isCutOff ? null : this.#self.endpoint;
-    return { ...this.#self, endpoint, missing: this.#reachability.missing };
+    const hasWorker = this.#workers?.hasWorker();
+    return { ...this.#self, endpoint, missing: this.#reachability.missing, hasWorker };
   }
 
   /** The shards of an earlier node at this address stay until its session ends, if its processes may still hold them. */
@@ -325,7 +346,10 @@ export class ShardHolder {
     const { sessionId } = this.#ownership;
     const others = sessions
       .filter(({ id }) => id !== sessionId)
-      .flatMap(({ info }) => decodeParticipant(info) ?? []);
+      .flatMap(({ info, heartbeatId }) => {
+        const participant = decodeParticipant(info);
+        return participant === null ? [] : { ...participant, heartbeatId };
+      });
     this.#announcements.onRead(others, sentAt);
     const { self, isPassive = () => false } = this.options;
     this.#followsGranter = others.some(({ address, grants }) => grants && address === self.address);
@@ -347,6 +371,7 @@ export class ShardHolder {
     const { revision = 0 } = decodeParticipant(written) ?? {};
     if (revision > this.#announcedRevision) this.#notifyOthers(written);
     this.#announcedRevision = revision;
+    this.#workers?.onSessions(others);
   }
 
   #updateParticipants(): void {

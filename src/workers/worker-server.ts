@@ -56,8 +56,8 @@ export class WorkerServer extends AttachServer {
   /** Throws `not_supported` if keys have no owners. */
   constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
     super(node, runtime, mode, MAX_WORKERS);
-    const { peers, owners } = node;
-    const { address: self, incarnation, leaseMs, sharding } = node.config;
+    const { peers, owners, election } = node;
+    const { address: self, incarnation, leaseMs, sharding, logger } = node.config;
     const shared = { runtime, clock: runtime.clock, peers, self, leaseMs };
     const members = () => node.members();
     const home = new WorkerHome({
@@ -79,7 +79,7 @@ export class WorkerServer extends AttachServer {
     this.homes = new HomeCalls({ ...shared, directory, home });
     this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes });
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
-    this.placement = new WorkerPlacement({ self, owners, directory });
+    this.placement = new WorkerPlacement({ self, logger, owners, election, directory });
     this.routes = [
       directory.route,
       ...home.routes,

@@ -11,6 +11,7 @@ import type { Owners } from "../owners/owners.ts";
 import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import type { ProcessHandlers } from "./handlers/handler-comparisons.ts";
 import { findHandlerGaps, type HandlerGap } from "./handlers/handler-gaps.ts";
+import { findSidecarGaps } from "./handlers/sidecar-gaps.ts";
 import { mergeWorkerReports, type WorkerReport } from "./worker-report.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
@@ -47,7 +48,7 @@ export interface ProcessReporterOptions {
   readonly peers: Peers;
   readonly gossip: Pick<Gossip, "members">;
   /** null if keys have no owners. */
-  readonly owners: Pick<Owners, "shardsByNode"> | null;
+  readonly owners: Pick<Owners, "shardsByNode" | "participants"> | null;
   /** Whether keys without an owner are a problem. */
   readonly needsOwners: () => boolean;
   /** This node's attached processes; undefined without `--attach`. */
@@ -90,9 +91,29 @@ export class ProcessReporter {
     );
     return {
       attach: this.#attachReport(members.flatMap(({ node }) => node ?? [])),
-      handlerGaps: findHandlerGaps(members.flatMap(comparedHandlersOf)),
+      handlerGaps: [
+        ...this.#sidecarGaps(members),
+        ...findHandlerGaps(members.flatMap(comparedHandlersOf)),
+      ],
       workers: workerReportOf(members),
     };
+  }
+
+  #sidecarGaps(members: readonly MemberProcesses[]): HandlerGap[] {
+    const { homes = [], others = [] } = Object.groupBy(members, ({ node }) =>
+      node?.workers === undefined ? "others" : "homes",
+    );
+    if (homes.length === 0) return [];
+    const ownersAt = ({ address, handlerSets }: MemberProcesses) =>
+      handlerSets.flatMap((set) => (set.roles.includes("keys") ? { ...set, address } : []));
+    const participants = this.options.owners?.participants ?? [];
+    return findSidecarGaps({
+      workers: homes.flatMap(ownersAt),
+      sidecars: others.flatMap(ownersAt),
+      routers: participants.flatMap(({ address, endpoint }) =>
+        endpoint === address ? [] : address,
+      ),
+    });
   }
 
   #attachReport(nodes: NodeProcesses[]): AttachReport | undefined {

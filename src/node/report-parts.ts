@@ -66,14 +66,16 @@ export function createReportParts(options: ReportPartsOptions): ReportParts {
       lastHandlerFailure: () => node.attachServer?.handlerFailures.reportLast(),
     }),
   );
-  add(
+  const gapWarner = add(
     new HandlerGapWarner({
       ...access,
       clock,
       gossip,
       hasShards: owners !== null,
+      isBesideSidecars: () => node.workers?.placement.sidecar !== undefined,
       findGaps: async () => (await processReporter.report(true)).handlerGaps ?? [],
     }),
   );
+  owners?.observe(() => gapWarner.onShardsMoved());
   return { reporter, processReporter };
 }

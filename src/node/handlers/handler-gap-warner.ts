@@ -26,11 +26,16 @@ interface HandlerGapWarnerOptions {
   readonly gossip: Pick<Gossip, "members">;
   /** Whether keys have owners. */
   readonly hasShards: boolean;
+  /** Whether this node runs with `--workers`, and a node without that flag owns keys. */
+  readonly isBesideSidecars: () => boolean;
   /** Asks all members. Never rejects. */
   readonly findGaps: () => Promise<readonly HandlerGap[]>;
 }
 
-/** Logs the gaps in the cluster's handlers. Only the leader checks, so the traffic is linear, and one log has the lines. */
+/**
+ * Logs the gaps in the cluster's handlers. The leader checks, so the traffic is linear, and one log has the lines. Nodes
+ * with `--workers` also check while sidecars own keys, since a sidecar that leads may be of a release without workers.
+ */
 export class HandlerGapWarner {
   #leads = false;
   #next: { readonly at: number; readonly timer: Timer } | null = null;
@@ -51,8 +56,17 @@ export class HandlerGapWarner {
     this.#checkSoon();
   }
 
+  /** Called when this node has gained or lost shards. */
+  onShardsMoved(): void {
+    if (this.options.isBesideSidecars()) this.#checkSoon();
+  }
+
+  get #checks(): boolean {
+    return this.#leads || this.options.isBesideSidecars();
+  }
+
   #checkSoon(): void {
-    if (!this.#leads) return;
+    if (!this.#checks) return;
     const { length } = this.options.gossip.members();
     this.#checkWithin(Math.max(SOON_MS.min, SOON_MS.perMember * length));
   }
@@ -67,7 +81,7 @@ export class HandlerGapWarner {
 
   async #check(): Promise<void> {
     this.#next = null;
-    if (!this.#leads) return;
+    if (!this.#checks) return;
     this.#checkWithin(CHECK_EVERY_MS);
     if (this.#mayDiffer) this.#log(await this.options.findGaps());
   }

@@ -93,12 +93,12 @@ function keyHandlersOf({ states, handlers }: ProcessHandlers): string[] {
   return [...states.map(({ prefix }) => prefix), ...(handlers.includes("onKey") ? [""] : [])];
 }
 
-function nameOf({ name, address }: ProcessHandlers): string {
+export function nameOf({ name, address }: ProcessHandlers): string {
   return name === "" ? address : `${JSON.stringify(name)} on ${address}`;
 }
 
 /** `a`, `a and b`, or `a, b and 7 more`. */
-function shortList(items: readonly string[], max: number): string {
+export function shortList(items: readonly string[], max: number): string {
   const shown =
     items.length > max ? [...items.slice(0, max), `${items.length - max} more`] : [...items];
   const last = shown.pop() ?? "";

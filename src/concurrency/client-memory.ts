@@ -27,6 +27,9 @@ const SHARES = { watches: 0.65, streams: 0.75, responses: 0.9, requests: 1 } as 
 /** The share for the watches of small feeds. So a feed with very many watches does not keep out those of other clients. */
 const SMALL_FEEDS_SHARE = 0.7;
 
+/** The share of the calls to actors, which may wait for a service that is down. */
+const ACTOR_CALLS_SHARE = 0.6;
+
 /** The shares of bulk work, which thus leaves memory for all other work. */
 const BULK_SHARES = {
   /** The open streams of senders, and again those of handlers. */
@@ -135,6 +138,11 @@ export class ClientMemory {
   /** Maximum bytes of the reserved and unread replies to unary calls. */
   get replyBytes(): number {
     return this.limit * BULK_SHARES.replies;
+  }
+
+  /** Maximum bytes of the calls to the actors of all state prefixes. */
+  get actorCallBytes(): number {
+    return this.limit * ACTOR_CALLS_SHARE;
   }
 
   /** Bytes of responses that one stream may queue now. */

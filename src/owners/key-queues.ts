@@ -7,9 +7,9 @@ import type { Clock } from "../runtime/runtime.ts";
 import { alarmDepthOf, type CalledMessage, type Caller, cycleOf } from "./callers.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 
-/** Maximum waiting messages of a node, for all keys together. */
+/** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
-/** Maximum messages of a node behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
+/** Maximum messages of a state prefix behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
 const MAX_BEHIND_ALARMS = 256;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 const MAX_WAIT_SHARE = 0.9;
@@ -42,6 +42,8 @@ interface KeyQueue {
   stage: TurnStage;
   stageSince: number;
   isStuck: boolean;
+  /** In the stage "slot", all such queues of the key's prefix; else null. */
+  awaitingSlot: Set<KeyQueue> | null;
   /** In FIFO order; null until a message waits. */
   waiters: Set<Waiter> | null;
 }
@@ -53,12 +55,18 @@ interface KeyQueue {
 export class KeyQueues {
   readonly #queues = new Map<string, KeyQueue>();
   readonly #deadlines: Deadlines;
-  /** The queues in the stage "slot". */
-  readonly #awaitingSlot = new Set<KeyQueue>();
+  /** The queues in the stage "slot", by state prefix. */
+  readonly #awaitingSlot = new Map<string, Set<KeyQueue>>();
+  readonly #maxWaiting: number;
   #waiting = 0;
 
-  constructor(private readonly clock: Clock) {
+  constructor(
+    private readonly clock: Clock,
+    private readonly prefixOf: (key: string) => string,
+    maxCalls = 0,
+  ) {
     this.#deadlines = new Deadlines(clock);
+    this.#maxWaiting = Math.max(MAX_WAITING, maxCalls);
   }
 
   /** Takes the turn of the message's key; null if another message has it. */
@@ -115,27 +123,24 @@ export class KeyQueues {
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0 && cycle.every(({ awaits }) => awaits)) throw cycleError(cycle);
     if (queue.isStuck) throw this.#stuckError(queue);
-    if (queue.stage === "slot" && this.#behindAlarms() >= MAX_BEHIND_ALARMS)
-      throw slotError(message.key, timeoutMs);
-    if (this.#waiting >= MAX_WAITING) {
-      const problem = `${MAX_WAITING} messages wait for their keys on this node already`;
+    if (behindAlarms(queue) >= MAX_BEHIND_ALARMS) throw slotError(message.key, timeoutMs);
+    if (this.#waiting >= this.#maxWaiting) {
+      const problem = `${this.#maxWaiting} messages wait for their keys on this node already`;
       throw new HedgerowError("overloaded", `${problem}: try again later`);
     }
     queue.waiters ??= new Set();
     return queue.waiters;
   }
 
-  #behindAlarms(): number {
-    return this.#awaitingSlot.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0);
-  }
-
   #enterStage(queue: KeyQueue, stage: TurnStage): void {
-    if (queue.stage === "slot") this.#awaitingSlot.delete(queue);
+    queue.awaitingSlot?.delete(queue);
+    queue.awaitingSlot = null;
     queue.stage = stage;
     queue.stageSince = this.clock.now();
     if (stage !== "slot") return;
-    this.#awaitingSlot.add(queue);
-    if (queue.waiters === null || this.#behindAlarms() <= MAX_BEHIND_ALARMS) return;
+    const prefix = this.prefixOf(queue.message.key);
+    queue.awaitingSlot = this.#awaitingSlot.getOrInsertComputed(prefix, () => new Set()).add(queue);
+    if (queue.waiters === null || behindAlarms(queue) <= MAX_BEHIND_ALARMS) return;
     for (const { fail, deadline } of queue.waiters)
       fail(slotError(queue.message.key, (deadline - queue.stageSince) / MAX_WAIT_SHARE));
   }
@@ -148,6 +153,7 @@ export class KeyQueues {
       stage: "handler",
       stageSince: since,
       isStuck: false,
+      awaitingSlot: null,
       waiters,
     };
     this.#queues.set(message.key, queue);
@@ -176,7 +182,7 @@ export class KeyQueues {
 
   #passTurn(queue: KeyQueue): void {
     const { message, waiters } = queue;
-    if (queue.stage === "slot") this.#awaitingSlot.delete(queue);
+    queue.awaitingSlot?.delete(queue);
     if (this.#queues.get(message.key) !== queue) return;
     const next = waiters?.values().next().value;
     if (next === undefined) {
@@ -225,6 +231,11 @@ export class KeyQueues {
     const ms = Math.round(this.clock.now() - since);
     return `the handler of key ${JSON.stringify(key)} has been busy with message ${id} for ${ms} ms`;
   }
+}
+
+/** Number of the messages of the queue's prefix that are behind alarms without a slot; 0 if the queue awaits none. */
+function behindAlarms({ awaitingSlot }: KeyQueue): number {
+  return awaitingSlot?.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0) ?? 0;
 }
 
 function prepend(waiters: Set<Waiter>, first: Waiter): void {

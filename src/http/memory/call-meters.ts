@@ -70,6 +70,11 @@ const RESUMABLE: ReadonlySet<DescMethod> = new Set([
   methods.subscribe,
 ]);
 
+/** Estimated memory of a call in progress whose request has this length. */
+export function bytesOfCall(length: number): number {
+  return CALL_BYTES + COPIES * length;
+}
+
 /** Returns the meter for a call of the path; undefined if the call is not counted. */
 export type CallMeters = (path: string) => CallMeter | undefined;
 
@@ -120,7 +125,7 @@ export class CallMeter implements BodyMeter {
       this.#body.countBody(length);
       return;
     }
-    const bytes = CALL_BYTES + COPIES * length;
+    const bytes = bytesOfCall(length);
     if (this.#state !== "call" || bytes <= this.#requestBytes) return;
     this.#setRequestBytes(0); // a request is not refused for its own size
     if (!this.memory.hasCapacity("requests")) throw this.memory.refusalError();

@@ -1,0 +1,45 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { PrefixGate } from "../../concurrency/prefix-gate.ts";
+import type { ClientParts } from "../../node/core.ts";
+import { passedCallers } from "../../owners/callers.ts";
+import { CLIENT_METHODS } from "../../rpc/client-services.ts";
+import type { PeerRoute } from "../../rpc/port.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { bytesOfCall } from "../memory/call-meters.ts";
+
+const { sendToOwner, sendToOwnerOnce, changeAlarm, eraseActor } = CLIENT_METHODS;
+/** The methods whose calls wait for a key's handler. */
+const WAIT_FOR_HANDLERS: ReadonlySet<DescMethod> = new Set([
+  sendToOwner,
+  sendToOwnerOnce,
+  changeAlarm,
+  eraseActor,
+]);
+
+interface KeyRequest {
+  readonly key: string;
+  readonly data?: Uint8Array;
+  readonly callers?: string;
+}
+
+/** Returns a function that limits a route's calls to actors to their prefix's share of the node's calls and memory. */
+export function prefixShares(
+  clock: Clock,
+  maxCalls: number,
+  parts: Pick<ClientParts, "clientMemory" | "statePrefixes">,
+): (route: PeerRoute) => PeerRoute {
+  const gate = new PrefixGate(clock, maxCalls, () => parts.clientMemory.actorCallBytes);
+  return (route) => {
+    if (!WAIT_FOR_HANDLERS.has(route.method)) return route;
+    const handle: PeerRoute["handle"] = async (request, call) => {
+      const { key, data, callers } = request as KeyRequest;
+      const prefix = parts.statePrefixes?.prefixOf(key) ?? null;
+      if (prefix === null) return await route.handle(request, call);
+      const depth = passedCallers(callers, call.headers) === "" ? 0 : 1;
+      const bytes = bytesOfCall(key.length + (data?.length ?? 0));
+      using _ = gate.enter({ prefix, depth, bytes, timeoutMs: call.timeoutMs });
+      return await route.handle(request, call);
+    };
+    return { ...route, handle };
+  };
+}

@@ -7,6 +7,7 @@ import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HandlerSet } from "../gen/hedgerow/v1/peer_pb.ts";
 import { missingPrefixesText, NO_SHARDS_FIX } from "../keys/state-prefixes/missing-prefixes.ts";
+import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
@@ -181,8 +182,11 @@ export class AttachServer {
     const existing = this.#statePrefixes;
     const missing = handlers.missingFrom(existing ?? []);
     if (missing.length === 0) return null;
-    if (existing !== null)
-      return new HedgerowError("not_found", `attach: ${missingPrefixesText(missing, existing)}`);
+    if (existing !== null) {
+      const message = `attach: ${missingPrefixesText(missing, existing)}`;
+      const facts = { foreignParts: [describeStatePrefixes(existing)] };
+      return new HedgerowError("not_found", message, { facts });
+    }
     const problem = "attach: actors and keyStates need keys with owners";
     return new HedgerowError("not_supported", `${problem}: ${NO_SHARDS_FIX}`);
   }

@@ -10,6 +10,7 @@ export const CALLERS_HEADER = "hedgerow-callers";
 const MAX_CALLERS = 16;
 /** Maximum characters of a caller's key, which only errors show. */
 const MAX_KEY_CHARACTERS = 32;
+const HIDDEN_KEY = "...";
 /** The beginning of the id of an alarm's attempt, which marks it among the callers on any node. */
 export const ALARM_ID = "alarm-";
 
@@ -130,12 +131,21 @@ export function alarmDepthIn(callers: string): number {
   return callers.split("&").filter((caller) => caller.startsWith(ALARM_ID)).length;
 }
 
+/** Hides the keys in `Delivery.callers` that are under none of these prefixes. Cycles are still found, by the ids. */
+export function withOnlyKeysOf(prefixes: readonly string[], field: string): string {
+  const callers = Array.from(new URLSearchParams(field), ([id, key]) => {
+    const isShown = prefixes.some((prefix) => key.startsWith(prefix));
+    return { id, key: isShown ? key : HIDDEN_KEY };
+  });
+  return callersText(callers);
+}
+
 function callersWith({ message, sender }: RunningHandler, awaits: boolean): Caller[] {
   const earlier = sender.aborted ? [] : message.callers.slice(1 - MAX_CALLERS);
   return [...earlier, { key: shortKey(message.key), id: message.id, awaits }];
 }
 
-function callersText(callers: readonly Caller[]): string {
+function callersText(callers: readonly Omit<Caller, "awaits">[]): string {
   return callers.map(({ key, id }) => new URLSearchParams([[id, key]])).join("&");
 }
 

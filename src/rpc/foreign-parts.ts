@@ -9,3 +9,8 @@ export function foreignPartsOf({ code, message, facts }: HedgerowError): string[
   const quoted = code === "handler_failed" ? foreignPartsIn(message) : [];
   return [...(facts?.foreignParts ?? []), ...quoted];
 }
+
+/** The message that a token with a scope may see. */
+export function withoutForeignParts(error: HedgerowError): string {
+  return foreignPartsOf(error).reduce((rest, part) => rest.replaceAll(part, ""), error.message);
+}

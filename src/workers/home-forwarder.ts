@@ -15,6 +15,7 @@ import { decodeFast, encodeFast } from "../rpc/plain-codec.ts";
 import type { Peers, Received, StreamKind } from "../rpc/port.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
+import type { WorkerScope } from "./worker-scopes.ts";
 
 export const WORKER_STREAM: StreamKind<typeof ForwardWorkerStreamSchema> = {
   name: "worker",
@@ -63,12 +64,15 @@ export class HomeForwarder {
     home: string,
     watch: wire.WatchAttachmentRequest,
     signal: AbortSignal,
+    scope: WorkerScope | undefined,
   ): AsyncGenerator<OutboxResponse> {
     const { peers, leaseMs } = this.options;
     this.#checkHome(home);
     try {
       const options = { signal, timeoutMs: leaseMs / 2 };
-      yield* decodeResponses(await peers.stream(home, WORKER_STREAM, { watch }, [], options));
+      yield* decodeResponses(
+        await peers.stream(home, WORKER_STREAM, { watch, scope }, [], options),
+      );
     } catch (error) {
       if (!signal.aborted) throw this.#errorOf(home, error);
     }

@@ -66,13 +66,13 @@ export class WorkerHome {
     });
   }
 
-  add(attachment: Attachment, handlers: readonly StateHandler[]): void {
+  add(attachment: Attachment, handlers: readonly StateHandler[], scope: string | null): void {
     const { runtime, shards: shard, handlerFailures } = this.options;
     const { clock, random } = runtime;
     let id: number;
     do id = Math.floor(random.next() * 2 ** 32);
     while (this.#byId.has(id));
-    const worker = new Worker({ clock, id, attachment, shard, handlerFailures });
+    const worker = new Worker({ clock, id, attachment, scope, shard, handlerFailures });
     const signature = signatureOf(handlers);
     const pool = this.#pools.get(signature) ?? new WorkerPool(clock, handlers);
     this.#pools.set(signature, pool);

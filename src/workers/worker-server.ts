@@ -10,6 +10,7 @@ import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import type { Family } from "../observe/families.ts";
+import { withoutForeignParts } from "../rpc/foreign-parts.ts";
 import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
@@ -21,6 +22,7 @@ import { signatureOf } from "./worker-group.ts";
 import { WorkerHome } from "./worker-home.ts";
 import { workerMetrics } from "./worker-metrics.ts";
 import { WorkerPlacement } from "./worker-placement.ts";
+import { checkWorkerOf, checkWorkerShare, type WorkerScope } from "./worker-scopes.ts";
 import { WorkerSteps } from "./worker-steps.ts";
 
 /** Maximum attachments of a node with `--workers`. Each holds a stream, and renews about once a second. */
@@ -83,16 +85,18 @@ export class WorkerServer extends AttachServer {
     this.routes = [
       directory.route,
       ...home.routes,
-      serve(WorkerService.method.forwardWorkerCall, async ({ renewal, results, detach }) => {
+      serve(WorkerService.method.forwardWorkerCall, async ({ renewal, results, detach, scope }) => {
+        for (const call of [renewal, results, detach])
+          if (call !== undefined) this.checkScope(call.attachment, scope);
         if (results !== undefined) this.finish(results);
         if (detach !== undefined) this.detach(detach);
         return renewal === undefined ? {} : { renewal: this.renew(renewal) };
       }),
     ];
     this.streamRoutes = [
-      serveStream(WORKER_STREAM, ({ watch }, _, { signal }) => {
+      serveStream(WORKER_STREAM, ({ watch, scope }, _, { signal }) => {
         if (watch === undefined) throw usageError("a worker's stream has no request: give one");
-        return encodeResponses(this.#watchHere(watch, signal));
+        return encodeResponses(this.#watchHere(watch, signal, scope));
       }),
     ];
   }
@@ -101,15 +105,26 @@ export class WorkerServer extends AttachServer {
     this.directory.refresh(address);
   }
 
-  override attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
+  override attach(
+    request: wire.AttachRequest,
+    scope?: WorkerScope,
+  ): MessageInitShape<typeof wire.AttachResponseSchema> {
     const handlers = request.stateHandlers?.handlers ?? [];
     if (signatureOf(handlers).length > MAX_SIGNATURE) {
       const problem = "attach: the names of the process's actors, methods and alarms are too long";
       throw new HedgerowError("too_large", `${problem}: divide the actors among several services`);
     }
+    if (scope !== undefined) checkWorkerShare(scope, [...this.home.all()], MAX_WORKERS);
     const response = super.attach(request);
-    this.home.add(this.attachments.get(response.attachment ?? ""), handlers);
+    this.home.add(this.attachments.get(response.attachment ?? ""), handlers, scope?.name ?? null);
     return { ...response, isWorker: true };
+  }
+
+  /** Call it before each call of an attachment of this node. Throws `claim_lost` if the scope may not use it. */
+  checkScope(id: string, scope: WorkerScope | undefined): void {
+    if (scope === undefined) return;
+    const isLive = this.attachments.has(id);
+    checkWorkerOf(scope, isLive ? this.home.workerOf(this.attachments.get(id)) : undefined);
   }
 
   override renew(
@@ -134,17 +149,20 @@ export class WorkerServer extends AttachServer {
       leaderLease: durationFromMs(0),
       renewAfter: durationFromMs(Math.floor(Math.max(minMs, forMs / RENEWALS_PER_GRANT))),
       leader: this.node.leader ?? "",
-      ...(unserved !== null && { unserved: unserved.message }),
+      ...(unserved !== null && {
+        unserved: worker.scope === null ? unserved.message : withoutForeignParts(unserved),
+      }),
     };
   }
 
   override watch(
     request: wire.WatchAttachmentRequest,
     signal: AbortSignal,
+    scope?: WorkerScope,
   ): AsyncIterable<OutboxResponse> {
     const home = this.forwarder.homeOf(request.attachment);
-    if (home === null) return this.#watchHere(request, signal);
-    return this.forwarder.watch(home, request, signal);
+    if (home === null) return this.#watchHere(request, signal, scope);
+    return this.forwarder.watch(home, request, signal, scope);
   }
 
   /** A stopping node also passes on the calls of other nodes' workers. */
@@ -189,7 +207,9 @@ export class WorkerServer extends AttachServer {
   #watchHere(
     request: wire.WatchAttachmentRequest,
     signal: AbortSignal,
+    scope: WorkerScope | undefined,
   ): AsyncIterable<OutboxResponse> {
+    this.checkScope(request.attachment, scope);
     const responses = super.watch(request, signal);
     this.directory.publishSoon();
     onAbort(signal, () => this.directory.publishSoon());

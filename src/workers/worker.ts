@@ -6,6 +6,7 @@ import type { DeliveryOutcome } from "../attach/outbox.ts";
 import { ConditionVariable } from "../concurrency/condition-variable.ts";
 import { DeliveryKind, type RenewAttachmentRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
+import { withOnlyKeysOf } from "../owners/callers.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import { WorkerGrant } from "./worker-grant.ts";
@@ -19,6 +20,7 @@ interface WorkerOptions {
   readonly clock: Clock;
   readonly id: number;
   readonly attachment: Attachment;
+  readonly scope: string | null;
   /** The number of the shard of its grant, which no key has. */
   readonly shard: number;
   readonly handlerFailures: HandlerFailures;
@@ -30,6 +32,8 @@ type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
 export class Worker {
   readonly id: number;
   readonly attachment: Attachment;
+  /** Name of the scope whose token has attached it; null if that token had none. */
+  readonly scope: string | null;
   readonly grant: WorkerGrant;
   readonly slots: WorkerSlots;
   /** "draining": the home stops, and gives it no new step. "withdrawn": its grant ends, too. */
@@ -43,6 +47,7 @@ export class Worker {
   constructor(private readonly options: WorkerOptions) {
     this.id = options.id;
     this.attachment = options.attachment;
+    this.scope = options.scope;
     this.grant = new WorkerGrant(options.clock, options.shard);
     this.slots = new WorkerSlots(options.attachment.stateHandlers);
     this.#changed = new ConditionVariable(options.clock);
@@ -84,7 +89,7 @@ export class Worker {
    * that it lives, and runs no other step.
    */
   async run(call: StepCall, signal: AbortSignal, isAlone = false): Promise<StepResult> {
-    const { outbox } = this.attachment;
+    const { outbox, stateHandlers } = this.attachment;
     const { token, shard } = this.grant;
     const isFull = outbox.abandonedBytes(DeliveryKind.KEY) >= MAX_ABANDONED_BYTES;
     if (token === null || !this.takesSteps || isFull) return SKIPPED;
@@ -97,7 +102,7 @@ export class Worker {
       id,
       attempt,
       from,
-      callers,
+      callers: this.scope === null ? callers : withOnlyKeysOf(stateHandlers.prefixes, callers),
       traceparent,
       tracestate,
       ownerToken,

@@ -89,6 +89,8 @@ export class Scope {
   readonly name: string;
   /** Whether the scope may write any name. */
   readonly mayWrite: boolean;
+  /** The name, and the prefixes under which the scope may write all names. */
+  readonly writes: { readonly name: string; readonly prefixes: string[] };
   readonly #names = new Map<string, Set<Right>>();
   readonly #prefixes = new Map<string, Set<Right>>();
   /** The distinct lengths of the prefixes. */
@@ -101,6 +103,8 @@ export class Scope {
   ) {
     this.name = name;
     this.mayWrite = entries.some(({ right }) => right === "write");
+    const written = entries.filter(({ right, isPrefix }) => right === "write" && isPrefix);
+    this.writes = { name, prefixes: written.map(({ text }) => text) };
     for (const { right, text, isPrefix } of entries) {
       const known = isPrefix ? this.#prefixes : this.#names;
       const included = RIGHTS.filter((needed) => includes(right, needed));

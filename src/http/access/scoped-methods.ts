@@ -7,10 +7,13 @@ import type {
   Fence,
   PrefixWorkers,
   SchedulesResponse,
+  StateHandler,
+  StateHandlers,
   StatusResponse,
   StatusResponseSchema,
   WorkerReport,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_NAME_BYTES } from "../../limits.ts";
 import { CLIENT_METHODS as methods } from "../../rpc/client-services.ts";
 import { foreignPartsOf } from "../../rpc/foreign-parts.ts";
 import { pathOf } from "../../rpc/server.ts";
@@ -39,6 +42,23 @@ const holdsLock: Check<string> = (scope, name) =>
 
 const fences: Check<Fence | undefined> = (scope, fence, request) =>
   fence === undefined ? null : holdsLock(scope, fence.name, request);
+
+/** An attachment without actors could only use up the node's attachments. */
+const serves: Check<StateHandlers | undefined> = (scope, given, request) =>
+  !given?.handlers.length
+    ? scope.refusalError("attach without actors", "declare some, or use connect")
+    : servesEach(scope, given.handlers, request);
+const servesEach = each<StateHandler>((scope, { prefix }) =>
+  scope.coversPrefix("write", prefix)
+    ? null
+    : scope.refusalError(
+        `serve ${JSON.stringify(prefix.slice(0, MAX_NAME_BYTES))}`,
+        "give its line in the nodes' tokens rw for that whole prefix",
+      ),
+);
+
+const attaches: Check<string> = (scope) =>
+  scope.mayWrite ? null : scope.refusalError("serve actors", "give it rw for their prefixes");
 
 /** For a request that names either one key or a prefix. */
 const keyOrPrefix = (needed: Permission): FieldChecks<Pick<DeleteRequest, "key" | "prefix">> => ({
@@ -107,6 +127,12 @@ export const SCOPED_METHODS: {
   renewRun: { name: writes },
   renewRuns: { runs: each((scope, { name }) => scope.nameRefusal("write", name)) },
   finishRun: { name: writes },
+  // Only nodes with --workers serve these to a scope. The attachment's node checks that it is the scope's own.
+  attach: { stateHandlers: serves },
+  renewAttachment: { attachment: attaches },
+  watchAttachment: { attachment: attaches },
+  finishDeliveries: { attachment: attaches },
+  detach: { attachment: attaches },
   // `visibleResponse` reduces these.
   status: {},
   schedules: {},

@@ -66,6 +66,7 @@ import { withWaitMemory } from "../memory/wait-memory.ts";
 import { getSmallVersion, getVersions, listEntries, listKeys } from "./log-reads.ts";
 import { loadOf, writeRoutes } from "./log-writes.ts";
 import { operatorRoutes } from "./operator.ts";
+import { prefixShares } from "./prefix-shares.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { renewClaimsHandler } from "./renew-claims.ts";
 import { scheduleRoutes } from "./schedules.ts";
@@ -149,6 +150,7 @@ export function createClientApi(
       );
     return { ...route, handle };
   };
+  const withPrefixShare = prefixShares(clock, limits.maxCalls, parts);
   const feeds = new FeedCalls(node, clock, limits, parts);
   const gates = streamGates(limits.maxStreams);
   const dismissal = new Dismissal((id) => parts.attachServer?.isAttached(id) === true);
@@ -217,10 +219,10 @@ export function createClientApi(
     ...actorRoutes(parts, operatorOf),
     ...inboxRoutes(parts, operatorOf),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
-    ...attachmentRoutes(node, parts),
+    ...attachmentRoutes(node, parts, revocable),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
-  ].map(gate);
+  ].map((route) => withPrefixShare(gate(route)));
   const routes = gated
     .map((route) => withWaitMemory(withReservation(route), memory))
     .map((route) => revocable?.guard(route) ?? route);
@@ -248,7 +250,8 @@ export function createClientApi(
     watchPrefix: (request, context) => watchPrefix(node, clock, request, context),
     watchFeed: (request, context) => feeds.watchFeed(request, context, revocable),
     subscribe: (request, context) => feeds.subscribe(request, context),
-    watchAttachment: (request, context) => watchAttachment(parts, clock, request, context),
+    watchAttachment: (request, context) =>
+      watchAttachment(parts, clock, request, context, revocable),
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
     holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),
     spillRead: (request, context) => spillRead(node, request, context),
@@ -295,8 +298,9 @@ export function createClientApi(
       );
       for (const [name, handle] of Object.entries(streams)) {
         const limited = (request: never, context: HandlerContext) => {
-          // A feed follows its scope itself.
-          if (name !== "watchFeed") revocable?.beginStream(request, context);
+          // These two follow their scopes themselves.
+          if (name !== "watchFeed" && name !== "watchAttachment")
+            revocable?.beginStream(request, context);
           gates[name as keyof typeof streams].enter(clientOf(context, limits), context);
           (context as CallContext).meter?.openStream();
           return handle(request, context);

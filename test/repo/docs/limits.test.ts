@@ -32,6 +32,7 @@ import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscriptio
 import { FIRST_WAIT_MS } from "../../../src/topics/followed-rings.ts";
 import { HOLD_MS, JOIN_HOLD_MS, MAX_HELD_BYTES } from "../../../src/topics/publisher-order.ts";
 import { RING_AGE_MS, RING_BYTES } from "../../../src/topics/topic-ring.ts";
+import { MAX_WORKERS } from "../../../src/workers/worker-server.ts";
 import { ROOT } from "./manual.ts";
 
 const PAGE = readFileSync(join(ROOT, "docs/reference/limits.md"), "utf8");
@@ -89,6 +90,7 @@ test.each<[what: string, numbers: number[]]>([
   ["calls that wait", [CALL_BOUNDS.waiting, CALL_BOUNDS.waitingBytes]],
   ["handlers that run at one owner", [DEFAULT_LIMITS.maxCalls]],
   ["processes attached to one node", [MAX_ATTACHMENTS]],
+  ["workers attached to one node", [MAX_WORKERS]],
   ["streams of one client's attachments", [MAX_ATTACHMENT_STREAMS]],
   ["messages that wait for one URL", [SERVICE_BOUNDS.waiting, SERVICE_BOUNDS.waitingBytes]],
   ["head of a routed request", [MAX_HEAD_BYTES]],

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/workers.proto.
  */
 export const file_hedgerow_v1_workers: GenFile = /*@__PURE__*/
-  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIosBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCCJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByK5AgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQiXgoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0ivwEKD1J1blN0ZXBSZXNwb25zZRIkCgNlbmQYASABKA4yFy5oZWRnZXJvdy52MS5SdW5TdGVwRW5kEg0KBXJlcGx5GAIgASgMEicKBmNoYW5nZRgDIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2USKQoJcmVqZWN0aW9uGAQgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEg8KB2ZhaWx1cmUYBSABKAkSEgoKbWF5X3J1bl9tcxgGIAEoASIgChFDYW5jZWxTdGVwUmVxdWVzdBILCgNydW4YASABKAkiJgoSQ2FuY2VsU3RlcFJlc3BvbnNlEhAKCGlzX2tub3duGAEgASgIIrMBChhGb3J3YXJkV29ya2VyQ2FsbFJlcXVlc3QSNAoHcmVuZXdhbBgBIAEoCzIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QSNQoHcmVzdWx0cxgCIAEoCzIkLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0EioKBmRldGFjaBgDIAEoCzIaLmhlZGdlcm93LnYxLkRldGFjaFJlcXVlc3QiUgoZRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZRI1CgdyZW5ld2FsGAEgASgLMiQuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVzcG9uc2UiSQoTRm9yd2FyZFdvcmtlclN0cmVhbRIyCgV3YXRjaBgBIAEoCzIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QqgAIKClJ1blN0ZXBFbmQSHAoYUlVOX1NURVBfRU5EX1VOU1BFQ0lGSUVEEAASGQoVUlVOX1NURVBfRU5EX1JFSkVDVEVEEAESFwoTUlVOX1NURVBfRU5EX0ZBSUxFRBACEhgKFFJVTl9TVEVQX0VORF9TS0lQUEVEEAMSFQoRUlVOX1NURVBfRU5EX0JVU1kQBBIcChhSVU5fU1RFUF9FTkRfSU5URVJSVVBURUQQBRIXChNSVU5fU1RFUF9FTkRfTEFQU0VEEAYSGAoUUlVOX1NURVBfRU5EX0NSQVNIRUQQBxIeChpSVU5fU1RFUF9FTkRfQ1JBU0hFRF9BTE9ORRAIMtoCCg1Xb3JrZXJTZXJ2aWNlElAKC1N5bmNXb3JrZXJzEh8uaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXNwb25zZRJECgdSdW5TdGVwEhsuaGVkZ2Vyb3cudjEuUnVuU3RlcFJlcXVlc3QaHC5oZWRnZXJvdy52MS5SdW5TdGVwUmVzcG9uc2USTQoKQ2FuY2VsU3RlcBIeLmhlZGdlcm93LnYxLkNhbmNlbFN0ZXBSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsU3RlcFJlc3BvbnNlEmIKEUZvcndhcmRXb3JrZXJDYWxsEiUuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIosBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCCJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByK5AgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQiXgoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0ivwEKD1J1blN0ZXBSZXNwb25zZRIkCgNlbmQYASABKA4yFy5oZWRnZXJvdy52MS5SdW5TdGVwRW5kEg0KBXJlcGx5GAIgASgMEicKBmNoYW5nZRgDIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2USKQoJcmVqZWN0aW9uGAQgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEg8KB2ZhaWx1cmUYBSABKAkSEgoKbWF5X3J1bl9tcxgGIAEoASIgChFDYW5jZWxTdGVwUmVxdWVzdBILCgNydW4YASABKAkiJgoSQ2FuY2VsU3RlcFJlc3BvbnNlEhAKCGlzX2tub3duGAEgASgIIi0KC1dvcmtlclNjb3BlEgwKBG5hbWUYASABKAkSEAoIcHJlZml4ZXMYAiADKAki3AEKGEZvcndhcmRXb3JrZXJDYWxsUmVxdWVzdBI0CgdyZW5ld2FsGAEgASgLMiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBI1CgdyZXN1bHRzGAIgASgLMiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QSKgoGZGV0YWNoGAMgASgLMhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBInCgVzY29wZRgEIAEoCzIYLmhlZGdlcm93LnYxLldvcmtlclNjb3BlIlIKGUZvcndhcmRXb3JrZXJDYWxsUmVzcG9uc2USNQoHcmVuZXdhbBgBIAEoCzIkLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlInIKE0ZvcndhcmRXb3JrZXJTdHJlYW0SMgoFd2F0Y2gYASABKAsyIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EicKBXNjb3BlGAIgASgLMhguaGVkZ2Vyb3cudjEuV29ya2VyU2NvcGUqgAIKClJ1blN0ZXBFbmQSHAoYUlVOX1NURVBfRU5EX1VOU1BFQ0lGSUVEEAASGQoVUlVOX1NURVBfRU5EX1JFSkVDVEVEEAESFwoTUlVOX1NURVBfRU5EX0ZBSUxFRBACEhgKFFJVTl9TVEVQX0VORF9TS0lQUEVEEAMSFQoRUlVOX1NURVBfRU5EX0JVU1kQBBIcChhSVU5fU1RFUF9FTkRfSU5URVJSVVBURUQQBRIXChNSVU5fU1RFUF9FTkRfTEFQU0VEEAYSGAoUUlVOX1NURVBfRU5EX0NSQVNIRUQQBxIeChpSVU5fU1RFUF9FTkRfQ1JBU0hFRF9BTE9ORRAIMtoCCg1Xb3JrZXJTZXJ2aWNlElAKC1N5bmNXb3JrZXJzEh8uaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXNwb25zZRJECgdSdW5TdGVwEhsuaGVkZ2Vyb3cudjEuUnVuU3RlcFJlcXVlc3QaHC5oZWRnZXJvdy52MS5SdW5TdGVwUmVzcG9uc2USTQoKQ2FuY2VsU3RlcBIeLmhlZGdlcm93LnYxLkNhbmNlbFN0ZXBSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsU3RlcFJlc3BvbnNlEmIKEUZvcndhcmRXb3JrZXJDYWxsEiUuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * Names one state of a node's list of workers.
@@ -363,6 +363,32 @@ export const CancelStepResponseSchema: GenMessage<CancelStepResponse> = /*@__PUR
   messageDesc(file_hedgerow_v1_workers, 8);
 
 /**
+ * The scope of a worker's token, as the called node has checked it.
+ *
+ * @generated from message hedgerow.v1.WorkerScope
+ */
+export type WorkerScope = Message<"hedgerow.v1.WorkerScope"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The scope may write all names that begin with one of these.
+   *
+   * @generated from field: repeated string prefixes = 2;
+   */
+  prefixes: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.WorkerScope.
+ * Use `create(WorkerScopeSchema)` to create a new message.
+ */
+export const WorkerScopeSchema: GenMessage<WorkerScope> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_workers, 9);
+
+/**
  * Has exactly one of the calls.
  *
  * @generated from message hedgerow.v1.ForwardWorkerCallRequest
@@ -382,6 +408,13 @@ export type ForwardWorkerCallRequest = Message<"hedgerow.v1.ForwardWorkerCallReq
    * @generated from field: hedgerow.v1.DetachRequest detach = 3;
    */
   detach?: DetachRequest | undefined;
+
+  /**
+   * Absent: the token has no scope.
+   *
+   * @generated from field: hedgerow.v1.WorkerScope scope = 4;
+   */
+  scope?: WorkerScope | undefined;
 };
 
 /**
@@ -389,7 +422,7 @@ export type ForwardWorkerCallRequest = Message<"hedgerow.v1.ForwardWorkerCallReq
  * Use `create(ForwardWorkerCallRequestSchema)` to create a new message.
  */
 export const ForwardWorkerCallRequestSchema: GenMessage<ForwardWorkerCallRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 9);
+  messageDesc(file_hedgerow_v1_workers, 10);
 
 /**
  * @generated from message hedgerow.v1.ForwardWorkerCallResponse
@@ -408,7 +441,7 @@ export type ForwardWorkerCallResponse = Message<"hedgerow.v1.ForwardWorkerCallRe
  * Use `create(ForwardWorkerCallResponseSchema)` to create a new message.
  */
 export const ForwardWorkerCallResponseSchema: GenMessage<ForwardWorkerCallResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 10);
+  messageDesc(file_hedgerow_v1_workers, 11);
 
 /**
  * Opens a worker's stream at its home.
@@ -420,6 +453,13 @@ export type ForwardWorkerStream = Message<"hedgerow.v1.ForwardWorkerStream"> & {
    * @generated from field: hedgerow.v1.WatchAttachmentRequest watch = 1;
    */
   watch?: WatchAttachmentRequest | undefined;
+
+  /**
+   * Absent: the token has no scope.
+   *
+   * @generated from field: hedgerow.v1.WorkerScope scope = 2;
+   */
+  scope?: WorkerScope | undefined;
 };
 
 /**
@@ -427,7 +467,7 @@ export type ForwardWorkerStream = Message<"hedgerow.v1.ForwardWorkerStream"> & {
  * Use `create(ForwardWorkerStreamSchema)` to create a new message.
  */
 export const ForwardWorkerStreamSchema: GenMessage<ForwardWorkerStream> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 11);
+  messageDesc(file_hedgerow_v1_workers, 12);
 
 /**
  * How a step has ended, unless its handler has returned.

@@ -28,6 +28,17 @@ function withoutNames(others: string): OpenMethod {
   return { names: {}, others, request: () => ({}) };
 }
 
+/** The paths of these fields of the message at `path`. */
+function within(path: string, fields: string): string {
+  return fields.replace(/\S+/g, (field) => `${path}.${field}`);
+}
+
+const ALARM_POLICIES = within(
+  "namedAlarms.handlers",
+  "name attempts firstPauseMs longestPauseMs timeoutMs",
+);
+const ALARM_CHANGE = "alarmInMs alarmAtMs cancelAlarm";
+
 const REMOVAL: OpenMethod = {
   names: { key: "write", prefix: "write prefix", "fence.name": "write" },
   others: `ifVersion ${WRITE_OPTIONS}`,
@@ -149,6 +160,38 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     request: (name) => ({ runs: [{ name, token: "1" }] }),
   },
   finishRun: named("write", "token outcome error ownTimer", { token: "1", outcome: "ok" }),
+  attach: {
+    names: { "stateHandlers.handlers.prefix": "write prefix" },
+    others: `process allowsUnserved knowsWorkers ${within(
+      "stateHandlers.handlers",
+      `handlesAlarm alarmTimeoutMs version maxConcurrentAlarms maxThreads methods.names ${ALARM_POLICIES}`,
+    )}`,
+    request: (prefix) => ({ stateHandlers: { handlers: [{ prefix }] } }),
+  },
+  // worker-scopes.test.ts tries these with the attachments of others.
+  renewAttachment: withoutNames(
+    [
+      "attachment sequence applied inUse.leaderToken inUse.shardTokens",
+      within(
+        "roles",
+        "leads owns hasLeaderTask handlesSend handlesBroadcast handlesKey handlesStream handlesStreamBroadcast",
+      ),
+      within("taskFailures", "leader owner lock leaderKeepsFailing"),
+    ].join(" "),
+  ),
+  watchAttachment: withoutNames("attachment sequence received"),
+  finishDeliveries: withoutNames(
+    [
+      "attachment",
+      within(
+        "results",
+        "number reply failure refused rejection.code rejection.text hasExited wasInterrupted",
+      ),
+      within("results.change", `state delete ${ALARM_CHANGE}`),
+      within("results.change.namedAlarms.changes", `name ${ALARM_CHANGE}`),
+    ].join(" "),
+  ),
+  detach: withoutNames("attachment received"),
   status: withoutNames("askMembers askLogTime askReadiness askProcesses askInbox"),
   schedules: withoutNames(""),
   batchReads: BATCH,
@@ -162,7 +205,6 @@ export const CLOSED_METHODS = `
   send broadcast streamToLeader streamBroadcast openStream writeStream readStream awaitStreams closeStream
   holdLock holdSemaphore keepHold watchMembers owner shards lookUpSharder stepDown
   statePrefixes addStatePrefix removeStatePrefix alarmCounts alarms retryAlarms sharedSchedules countQueuedCalls
-  spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree
-  attach renewAttachment watchAttachment finishDeliveries detach`
+  spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree`
   .trim()
   .split(/\s+/) as MethodName[];

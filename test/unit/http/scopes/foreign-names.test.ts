@@ -147,6 +147,8 @@ const inFeed =
 /** A valid request of the shop, with `name` in the field `path`. A list gets it as its last element. */
 function requestWith(method: MethodName, path: string, name: string): JsonObject {
   const request = (OPEN_METHODS[method] as OpenMethod).request(`shop/${method}`);
+  if (method === "attach")
+    return { stateHandlers: { handlers: [{ prefix: "shop/own/" }, { prefix: name }] } };
   const [field = "", inner] = path.split(".");
   const value = request[field];
   const part = (base: JsonValue | undefined) =>

@@ -388,7 +388,7 @@ function statusResponse(
   node: HedgerowNode,
   settings: ReportedSettings | undefined,
   cluster: MessageInitShape<typeof ClusterReportSchema> | undefined,
-  { attach, handlerGaps = [] }: ProcessReport,
+  { attach, workers, handlerGaps = [] }: ProcessReport,
 ): MessageInitShape<typeof StatusResponseSchema> {
   const { leader, token, members, leaseMs, ...known } = node.status();
   const lease = leaseMs === 0 ? undefined : durationFromMs(leaseMs);
@@ -400,6 +400,7 @@ function statusResponse(
     settings: settings && { ...settings, lease },
     ...(cluster && { cluster }),
     ...(attach && { attach }),
+    ...(workers && { workers }),
     handlerGaps,
   };
 }

@@ -88,7 +88,8 @@ def test_with_workers_an_alarm_rings_on_request_and_no_role_can_be_revoked(hedge
         service.send_to_owner("orders/1", "", timeout=60)
         hedgerow_node.ring_alarm("orders/1")
         entry = service.get("orders/1")
-        assert entry and json.loads(entry.value) == {"rings": 1}
+        assert entry
+        assert json.loads(entry.value) == {"rings": 1}
         with pytest.raises(hedgerow.NotSupportedError, match="a worker owns no key"):
             hedgerow_node.revoke_key("orders/1")
 

@@ -21,12 +21,12 @@ class FreeSeats(JsonWebsocketConsumer):
     groups = [GAP_GROUP]
 
     def connect(self) -> None:
-        self.show = Show.objects.get(pk=self.scope["url_route"]["kwargs"]["show_id"])
-        async_to_sync(self.channel_layer.group_add)(f"show-{self.show.pk}", self.channel_name)
+        self.show_id = self.scope["url_route"]["kwargs"]["show_id"]
+        async_to_sync(self.channel_layer.group_add)(f"show-{self.show_id}", self.channel_name)
         self.accept()
         self.send_seats()
 
     def send_seats(self, event: object = None) -> None:
-        self.send_json({"free": self.show.free_seats()})
+        self.send_json({"free": Show.objects.get(pk=self.show_id).free_seats()})
 
     hedgerow_gap = send_seats  # called when messages may have been lost

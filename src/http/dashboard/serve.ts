@@ -33,6 +33,7 @@ import * as schedules from "./browser/schedules.ts" with { type: "text" };
 import * as stateWarnings from "./browser/state-warnings.ts" with { type: "text" };
 import * as time from "./browser/time.ts" with { type: "text" };
 import * as values from "./browser/values.ts" with { type: "text" };
+import * as workers from "./browser/workers.ts" with { type: "text" };
 import { pageAccess } from "./page-access.ts";
 import { pageOf } from "./page.ts";
 import { STYLE } from "./style.ts";
@@ -82,6 +83,7 @@ const scripts = {
   "state-warnings": stateWarnings,
   time,
   values,
+  workers,
 };
 
 /** Files of the page by path. The scripts are imported as text, although the compiler sees them as modules. */

@@ -169,7 +169,8 @@ export function createClientApi(
     scope: revocable?.scopeNameOf(call),
   });
   const gated = [
-    serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
+    serve(status, async (request, call) => {
+      const { askMembers, askLogTime, askReadiness, askProcesses = false, askInbox } = request;
       const reporting = parts.processReporter.report(askProcesses); // never rejects
       const problem = askReadiness
         ? await checkReadiness(node, clock).then(() => undefined, messageOf)
@@ -178,8 +179,9 @@ export function createClientApi(
       const cluster = askMembers ? await parts.reporter.report() : undefined;
       const time = askLogTime ? await parts.logTime() : 0;
       const logTime = time === 0 ? undefined : timestampOf(time);
+      const inboxId = askInbox ? await parts.inboxAdmin.readId(call) : undefined;
       const response = statusResponse(node, settings, cluster, await reporting);
-      return { ...response, logFormat, logTime, problem };
+      return { ...response, logFormat, logTime, problem, inboxId };
     }),
     ...writeRoutes(node),
     serve(get, (request, call) => getVersions(node, clock, maxBytes, request, call)),

@@ -1,5 +1,7 @@
 // The Django app on the oldest supported Django. ../frameworks/django.test.ts has the servers, the newest Django and the loads.
 import { expect, test } from "bun:test";
+import { temporaryFolder } from "../../../kit/at-end.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
 import { installedPython } from "../test-program.ts";
 import { APP_TESTS, addAppTests } from "./app-tests.ts";
 import { commandOf, outputOf, PAGE, Shop, stop, untilPrinted, untilShowing } from "./shop.ts";
@@ -47,7 +49,7 @@ shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`,
   await untilShowing(dev, async () => {
     return (await shop.sql("SELECT FROM shop_order WHERE status = 'expired'")).length === 1;
   });
-  expect(outputOf(dev)).not.toContain("Traceback");
+  expect(outputOf(dev)).not.toMatch(/Traceback|Warning: /);
 
   await shop.append("shop/models.py", "a broken line");
   await untilPrinted(dev, "SyntaxError");
@@ -74,6 +76,20 @@ queue_call(Bell, 1, Bell.start)`;
   expect(await shop.shell(calls, 1)).toContain("is SQLite, and queues no calls: use PostgreSQL");
   await untilPrinted(dev, "the bell rings");
   expect(await stop(dev)).toBe(0);
+});
+
+shopTest("a worker warns at its start if the nodes use another database", async (shop) => {
+  await shop.startNode();
+  const content = await shop.startWorker();
+  expect(await stop(content)).toBe(0);
+  expect(outputOf(content)).not.toContain("Warning");
+
+  const folder = await temporaryFolder();
+  const flags = ["--workers", "--state-prefix", "holds/", "--store", `sqlite:${folder}/store.db`];
+  shop.env.HEDGEROW_SERVER = (await serve(folder, flags)).url;
+  const warning = await shop.startWorker();
+  expect(await stop(warning)).toBe(0);
+  expect(outputOf(warning)).toContain("since the nodes use another database");
 });
 
 shopTest("dev refuses another machine's cluster, and a wrong setting is named", async (shop) => {

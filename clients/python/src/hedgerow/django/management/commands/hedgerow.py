@@ -2,13 +2,15 @@
 
 import subprocess
 from collections.abc import Generator, Mapping
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Any
 from urllib.parse import urlsplit
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
-from django.db import OperationalError, connections
+from django.db import DatabaseError, OperationalError, connections
 
+from ...._actors.inbox_check import find_inbox_problem
+from ...._cluster import Cluster
 from ...._errors import HedgerowError, StoppedError
 from ....testing import _find_command
 from ..._declarations import discover, schedules, tasks
@@ -42,6 +44,7 @@ class Command(BaseCommand):
                 connections.close_all()
                 worker = running_worker(found.server, actors, close_on_signal=True, **found.client_options)
                 client = stack.enter_context(worker)
+                self._check_inbox(client, list(actors))
                 self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")
                 client.wait_closed()
         except (HedgerowError, OperationalError) as error:
@@ -74,6 +77,18 @@ class Command(BaseCommand):
                 raise CommandError("the node did not start: see its error above")
             self._say(f"A node runs at {found.server}, and keeps its data in {place}.")
             yield
+
+    def _check_inbox(self, client: Cluster, prefixes: list[str]) -> None:
+        """Only warns, since the worker still serves direct calls, alarms and jobs."""
+        found = read_settings()
+        if prefixes and (connection := connections[found.database]).vendor == "postgresql":
+            try:
+                with closing(connection), connection.cursor() as cursor:
+                    problem = find_inbox_problem(client, cursor, found.schema, prefixes)
+            except (HedgerowError, DatabaseError) as error:
+                problem = f"cannot check that the nodes use the project's database: {error}"
+            if problem:
+                self.stderr.write(f"Warning: {problem}")
 
     def _say(self, line: str) -> None:
         self.stdout.write(line)

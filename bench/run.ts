@@ -75,6 +75,7 @@ const ON_POSTGRES: Benchmarks = {
   owners: () => import("./cases/postgres/owners.ts"),
   schedule: () => import("./cases/postgres/schedule.ts"),
   states: () => import("./cases/postgres/states.ts"),
+  actors: () => import("./cases/actors/actors.ts"),
   inbox: () => import("./cases/inbox/inbox.ts"),
   growth: () => import("./cases/growth/growth.ts"),
   renewals: () => import("./cases/renewals/renewals.ts"),

@@ -272,6 +272,10 @@ export class RealProxy implements AsyncDisposable {
     return `http://127.0.0.1:${this.ports.http}`;
   }
 
+  get pid(): number {
+    return this.#child?.pid ?? Number.NaN;
+  }
+
   /** `host:port` */
   get grpc(): string {
     return `127.0.0.1:${this.ports.grpc}`;

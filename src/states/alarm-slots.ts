@@ -1,5 +1,6 @@
 // Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
 import type { StepRunner } from "../api/step-runner.ts";
+import { isWithinShare } from "../concurrency/prefix-gate.ts";
 import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import type { OwnTurn } from "../owners/key-messages.ts";
 import { MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
@@ -29,6 +30,11 @@ const BLOCKED_MS = 1_000;
  */
 const MAX_WAIT_MS = 5_000;
 
+/** Limit of the states and messages of all attempts that hold slots. Only the thousands of attempts of workers reach it. */
+const MAX_BYTES = 48 * 1024 * 1024;
+/** Maximum keys of a prefix that are being read or wait for a slot. Each holds its state, which no slot counts yet. */
+const MAX_WITHOUT_SLOT = MAX_CONCURRENT_ALARMS;
+
 /** No state prefix begins with this text, since keys that begin with `__` are reserved. */
 const QUEUED = "__queued/";
 
@@ -42,6 +48,7 @@ export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarm
 interface Waiter {
   readonly prefix: string;
   readonly isRetry: boolean;
+  readonly bytes: number;
   readonly turn: SlotTurn;
   readonly since: number;
   readonly end: (slot: Disposable | null) => void;
@@ -52,7 +59,9 @@ export class AlarmSlots {
   readonly #heldByPrefix = new Map<string, number>();
   /** The part of `#heldByPrefix` that retries hold. */
   readonly #retriesByPrefix = new Map<string, number>();
+  readonly #bytesByPrefix = new Map<string, number>();
   #held = 0;
+  #bytes = 0;
   /** The spare slots that `#tryTakeSpare` has handed out, each named "DEPTH PREFIX". */
   readonly #spares = new Set<string>();
   /** The attempts that wait for a slot, by key, oldest first. */
@@ -69,12 +78,12 @@ export class AlarmSlots {
     private readonly statePrefixes: () => readonly string[],
   ) {}
 
-  /** A slot, until it is disposed; null if none is free. */
-  tryTake(prefix: string, isRetry = false): Disposable | null {
+  /** A slot, until it is disposed; null if none is free. `bytes` is the size of the attempt's state and message. */
+  tryTake(prefix: string, isRetry = false, bytes = 0): Disposable | null {
     if (!this.hasFreeSlot(prefix, isRetry)) return null;
-    this.#count(prefix, isRetry, 1);
+    this.#count(prefix, isRetry, bytes, 1);
     return disposableOf(() => {
-      this.#count(prefix, isRetry, -1);
+      this.#count(prefix, isRetry, bytes, -1);
       this.#admitWaiters();
     });
   }
@@ -84,6 +93,7 @@ export class AlarmSlots {
     const free = this.#sharedLimit(held === 0) - this.#held;
     const limit = this.#limitOf(prefix);
     if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
+    if (!isWithinShare(this.#bytesByPrefix.get(prefix) ?? 0, this.#bytes, MAX_BYTES)) return false;
     if (!isRetry) return true;
     // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
     const capacity = Math.min(limit, partOf(held + free));
@@ -95,6 +105,11 @@ export class AlarmSlots {
   capacityOf(prefix: string): number {
     const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
     return Math.max(1, Math.min(limit, partOf(this.#sharedLimit(false))));
+  }
+
+  /** Maximum keys in progress for a prefix's alarms, or for its queued calls. It grows with the slots that they hold. */
+  windowOf(share: string): number {
+    return (this.#heldByPrefix.get(share) ?? 0) + MAX_WITHOUT_SLOT;
   }
 
   /** A limit that the user has set covers the prefix's alarms and queued calls together, so each gets what the other leaves. */
@@ -115,7 +130,12 @@ export class AlarmSlots {
   }
 
   /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved` if this node loses the key. */
-  async wait(prefix: string, turn: SlotTurn, isRetry: boolean): Promise<Disposable | null> {
+  async wait(
+    prefix: string,
+    turn: SlotTurn,
+    isRetry: boolean,
+    bytes = 0,
+  ): Promise<Disposable | null> {
     const { key, signal } = turn.owned;
     if (signal.aborted) throw keyMovedError(key);
     const { promise, resolve } = Promise.withResolvers<Disposable | null>();
@@ -125,10 +145,10 @@ export class AlarmSlots {
       unfollow();
       resolve(slot);
     };
-    const waiter = { prefix, isRetry, turn, since: this.clock.now(), end };
+    const waiter = { prefix, isRetry, bytes, turn, since: this.clock.now(), end };
     const retry = () => {
       // Check for a free slot again, since the service may have restarted with a higher limit.
-      const slot = this.tryTake(prefix, isRetry) ?? this.#tryTakeSpare(waiter);
+      const slot = this.tryTake(prefix, isRetry, bytes) ?? this.#tryTakeSpare(waiter);
       if (slot !== null || this.clock.now() - waiter.since >= MAX_WAIT_MS) end(slot);
       else timer = this.clock.schedule(BLOCKED_MS, retry);
     };
@@ -177,14 +197,16 @@ export class AlarmSlots {
           (oldest.isRetry && ready().find(({ isRetry }) => !isRetry)));
       const next = urgent || oldest;
       this.#prefersUrgent = !urgent;
-      next.end(this.tryTake(next.prefix, next.isRetry));
+      next.end(this.tryTake(next.prefix, next.isRetry, next.bytes));
     }
   }
 
-  #count(prefix: string, isRetry: boolean, change: 1 | -1): void {
+  #count(prefix: string, isRetry: boolean, bytes: number, change: 1 | -1): void {
     addTo(this.#heldByPrefix, prefix, change);
     if (isRetry) addTo(this.#retriesByPrefix, prefix, change);
+    addTo(this.#bytesByPrefix, prefix, change * bytes);
     this.#held += change;
+    this.#bytes += change * bytes;
   }
 }
 

@@ -29,6 +29,8 @@ export interface AlarmCue {
   readonly knownTimestamp: number;
   /** Whether the alarm fires before its time. */
   readonly force: boolean;
+  /** Called when the attempt is stored, and goes to its handler. */
+  readonly onCalled?: (() => void) | undefined;
 }
 
 /** A reason why no attempt runs. The stored alarm stays as it is. */

@@ -16,6 +16,8 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
+import { MissingWorkers } from "./missing-workers.ts";
+import { OwnerLimits } from "./owner-limits.ts";
 import type { Worker } from "./worker.ts";
 import { WorkerDirectory } from "./worker-directory.ts";
 import { signatureOf } from "./worker-group.ts";
@@ -79,7 +81,10 @@ export class WorkerServer extends AttachServer {
     this.home = home;
     this.directory = directory;
     this.homes = new HomeCalls({ ...shared, directory, home });
-    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes });
+    const limits = new OwnerLimits(owners, sharding?.shards ?? 1);
+    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits });
+    const missing = new MissingWorkers({ ...shared, directory, owners });
+    owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
     this.placement = new WorkerPlacement({ self, logger, owners, election, directory });
     this.routes = [

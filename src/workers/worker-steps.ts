@@ -6,13 +6,14 @@ import { stepInputOf } from "../attach/step-relay.ts";
 import { HedgerowError } from "../errors.ts";
 import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
 import { RelayError } from "../messaging/relay-error.ts";
-import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { newerStateError } from "../portable/state-version.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { versionOfState } from "../states/state-versions.ts";
 import type { HomeCalls } from "./home-calls.ts";
+import { noWorkerError } from "./missing-workers.ts";
+import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
 import type { StepCall } from "./step-call.ts";
 import { stepOutcomeOf } from "./step-outcome.ts";
@@ -33,6 +34,7 @@ interface WorkerStepsOptions {
   readonly self: string;
   readonly directory: WorkerDirectory;
   readonly homes: HomeCalls;
+  readonly limits: OwnerLimits;
 }
 
 type StepContext = OwnedKey & MessageContext;
@@ -51,6 +53,7 @@ interface PendingStep {
 /** The `StepRunner` of a node with `--workers`. It chooses a worker for each step of this node's keys. */
 export class WorkerSteps implements StepRunner {
   readonly isolatesAttempts = true;
+  readonly maxConcurrentSteps = MAX_OWNER_STEPS;
   readonly #runPrefix: string;
   #runs = 0;
 
@@ -62,12 +65,12 @@ export class WorkerSteps implements StepRunner {
     return this.options.directory.prefixes;
   }
 
-  get maxConcurrentSteps(): number {
-    return SERVICE_BOUNDS.running * Math.max(1, this.options.directory.count);
+  processCount(prefix: string): number {
+    return this.options.directory.workersOf(prefix).count;
   }
 
   awaitsProcess(prefix: string): boolean {
-    return this.options.directory.workersOf(prefix).count === 0;
+    return this.processCount(prefix) === 0;
   }
 
   versionOf(prefix: string): number | null {
@@ -83,11 +86,11 @@ export class WorkerSteps implements StepRunner {
   }
 
   maxConcurrentAlarms(prefix: string): number | undefined {
-    return this.options.directory.workersOf(prefix).maxAttempts || undefined;
+    return this.options.limits.partOf(this.options.directory.workersOf(prefix).maxAttempts);
   }
 
   maxThreads(prefix: string): number | undefined {
-    return this.options.directory.workersOf(prefix).maxThreads || undefined;
+    return this.options.limits.partOf(this.options.directory.workersOf(prefix).maxThreads);
   }
 
   async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
@@ -198,10 +201,6 @@ export class WorkerSteps implements StepRunner {
       const problem = `no worker of ${name} has had a free slot`;
       throw new HedgerowError("overloaded", `${problem}: run more workers, or end their handlers`);
     }
-    const problem = `sendToOwner: no worker takes the steps of ${name}`;
-    // The delay keeps the sender from another attempt, which could end in a timeout.
-    throw new HedgerowError("unavailable", `${problem}: start its service, or see its log`, {
-      retryDelayMs: Math.max(1, context.timeoutMs - waitedMs),
-    });
+    throw noWorkerError(prefix, context.timeoutMs - waitedMs);
   }
 }

@@ -18,12 +18,22 @@ const CALLS_PER_READ = { first: 16, later: 256 } as const;
  */
 const TIME_SLICE_MS = 5_000;
 
+/**
+ * While a service is down, an owner runs one of its keys at a time, and pauses for this many milliseconds after each. A
+ * run then only stores why its call waits, and a backlog of such runs would take the database from the other services.
+ */
+const DOWN_PAUSE_MS = 100;
+
 /** The place where a `KeyRunner` has its calls run: this node, or the owners for which the drainer stands in. */
 export interface RunTarget {
   /** Whether the key belongs to this target now. */
   has(key: string): boolean;
   /** Maximum keys of a prefix that run at once. */
   capacityOf(prefix: string): number;
+  /** A further limit of these keys, which changes as they run. Default: none. */
+  windowOf?(prefix: string): number;
+  /** Whether no process takes the prefix's steps. Default false. */
+  isDown?(prefix: string): boolean;
   /** Whether to try a key that a sweep has named with this cause. */
   admits(prefix: string, cause: number, key: string): boolean;
   /** Makes one attempt of `call`, unless the key's preceding call, `previousId`, still waits. */
@@ -94,7 +104,8 @@ export class KeyRunner {
       clock,
       signal,
       capacity: () => target.capacityOf(prefix),
-      run: (key, rivals) => this.#runCalls(key, rivals).catch((error) => this.#pauseAfter(error)),
+      window: () => (target.isDown?.(prefix) ? 1 : (target.windowOf?.(prefix) ?? Infinity)),
+      run: (key, rivals) => this.#runKey(prefix, key, rivals),
       onForgotten: () => this.requestSweep(prefix),
       onSweptKeyTaken: () => {
         if (scheduler.sweptKeys === SWEPT_KEYS.low - 1) this.#notify();
@@ -103,6 +114,13 @@ export class KeyRunner {
     const keys = { scheduler, sweepRequests: 0 };
     this.#byPrefix.set(prefix, keys);
     return keys;
+  }
+
+  async #runKey(prefix: string, key: string, rivals: Rivals): Promise<number> {
+    const { clock, signal, target } = this.options;
+    const pauseMs = await this.#runCalls(key, rivals).catch((error) => this.#pauseAfter(error));
+    if (target.isDown?.(prefix)) await new ConditionVariable(clock).wait(DOWN_PAUSE_MS, signal);
+    return pauseMs;
   }
 
   /** Returns the milliseconds until the key must run again, or Infinity if it has no call left that can run. */

@@ -1,6 +1,6 @@
 import { Deadlines, type Expiring } from "../../concurrency/deadlines.ts";
 import { onAbort } from "../../runtime/abort.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
 
 /** Maximum keys of the fresh queue. The oldest one then moves to the backlog. */
 export const MAX_FRESH_KEYS = 1_000;
@@ -8,6 +8,8 @@ export const MAX_FRESH_KEYS = 1_000;
 export const MAX_REMEMBERED_KEYS = 10_000;
 /** Share of the running keys that the backlog leaves to fresh ones, which so start even beside slow handlers. */
 const FRESH_SHARE = 1 / 8;
+/** While keys wait, the limits are checked at this interval, in milliseconds. They grow with new workers and taken slots. */
+const CHECK_EVERY_MS = 50;
 /**
  * The queues take turns in this order. The newest key has a turn, so a sign-up also passes a backfill that was queued
  * call by call. The oldest has one too, so none starves.
@@ -29,6 +31,8 @@ interface KeySchedulerOptions {
   readonly signal: AbortSignal;
   /** Maximum keys that run at once. */
   readonly capacity: () => number;
+  /** A further limit of these keys, of which the fresh queue has no share of its own. Default: none. */
+  readonly window?: () => number;
   /** Runs calls of a key. Resolves to the milliseconds until its next run, or to Infinity if it needs none. Never rejects. */
   readonly run: (key: string, rivals: Rivals) => Promise<number>;
   /** Called when a key that could run now is dropped because of `MAX_REMEMBERED_KEYS`. */
@@ -56,11 +60,13 @@ export class KeyScheduler {
   #sweptKeys = 0;
   #runningOfBacklog = 0;
   #nextTurn = 0;
+  #nextCheck: Timer | null = null;
 
   constructor(private readonly options: KeySchedulerOptions) {
     this.#deadlines = new Deadlines(options.clock);
     onAbort(options.signal, () => {
       for (const entry of this.#deadlines.open) this.#deadlines.delete(entry);
+      this.#nextCheck?.cancel();
     });
   }
 
@@ -121,12 +127,19 @@ export class KeyScheduler {
   }
 
   #startKeys(): void {
+    const { clock, signal, window } = this.options;
     const capacity = this.options.capacity();
-    while (this.#running.size < capacity && !this.options.signal.aborted) {
+    const limit = Math.min(capacity, window?.() ?? Infinity);
+    while (this.#running.size < limit && !signal.aborted) {
       const turn = this.#takeTurn(capacity - Math.floor(FRESH_SHARE * capacity));
-      if (turn === null) return;
+      if (turn === null) break;
       void this.#runKey(this.#takeKey(turn), turn === "backlog");
     }
+    if (this.#fresh.length + this.#backlog.size === 0 || signal.aborted) return;
+    this.#nextCheck ??= clock.schedule(CHECK_EVERY_MS, () => {
+      this.#nextCheck = null;
+      this.#startKeys();
+    });
   }
 
   /** Returns the next turn whose queue may start a key; null if there is none. */

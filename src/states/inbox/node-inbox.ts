@@ -103,6 +103,8 @@ export class NodeInbox {
     return {
       has: (key) => owners.messages.owned(key) !== null,
       capacityOf: (prefix) => attempts.capacityOf(prefix),
+      windowOf: (prefix) => attempts.windowOf(prefix),
+      isDown: (prefix) => attempts.isDown(prefix),
       admits: (prefix, cause, key) => attempts.resting.admits(prefix, cause, key),
       run: (key, call, previousId) =>
         this.#runCall({ key, id: call.id, previousId }, { timeoutMs: TURN_TIMEOUT_MS }).catch(

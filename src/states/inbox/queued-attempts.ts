@@ -95,6 +95,16 @@ export class QueuedAttempts {
     return Math.min(slots.capacityOf(prefix), runner.maxThreads?.(prefix) ?? Infinity);
   }
 
+  /** Maximum keys of the prefix in progress now. It grows as their attempts get slots. */
+  windowOf(prefix: string): number {
+    return this.options.slots.windowOf(queuedShareOf(prefix));
+  }
+
+  /** Whether no process takes the prefix's steps, so its calls can only rest. */
+  isDown(prefix: string): boolean {
+    return this.options.runner.processCount?.(prefix) === 0;
+  }
+
   async #run(
     turn: OwnTurn,
     prefix: string,
@@ -226,13 +236,14 @@ export class QueuedAttempts {
    * time. A key prefix's queued calls have a share of their own, apart from its alarms, unless the user's limit
    * covers both.
    */
-  async #takeSlot({ turn, prefix, row }: Attempt): Promise<Disposable | null> {
+  async #takeSlot({ turn, prefix, row, stored }: Attempt): Promise<Disposable | null> {
     const { slots } = this.options;
     const [share, isRetry] = [queuedShareOf(prefix), row.call.attempts > 0];
-    const slot = slots.tryTake(share, isRetry);
+    const bytes = row.call.message.length + (stored.state.value?.length ?? 0);
+    const slot = slots.tryTake(share, isRetry, bytes);
     if (slot !== null) return slot;
     turn.enterStage("slot");
-    return await slots.wait(share, turn, isRetry);
+    return await slots.wait(share, turn, isRetry, bytes);
   }
 
   #callHandler(

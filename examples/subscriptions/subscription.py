@@ -106,7 +106,8 @@ class Subscription:
     def set_status(self, step: Step, status: str) -> None:
         self.status = status
         self.revision = max(self.revision + 1, int(step.time.timestamp() * 1000))  # also rises after a revert
-        step.set_alarm(0, Subscription.save_row)
+        if step.alarm_time_of(Subscription.save_row) is None:
+            step.set_alarm(1, Subscription.save_row)
 
     def check_started(self) -> None:
         """Without this check, a call with a mistyped id would store a new actor."""

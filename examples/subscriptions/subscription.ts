@@ -25,7 +25,7 @@ type Step = KeyStep<
 function setStatus(subscription: State, step: Step, status: string): void {
   subscription.status = status;
   subscription.revision = Math.max(subscription.revision + 1, step.time.getTime()); // also rises after a revert
-  step.setAlarm(0, "save_row");
+  if (step.alarmTimeOf("save_row") === null) step.setAlarm(1_000, "save_row");
 }
 
 /** Without this check, a call with a mistyped id would store a new actor. */

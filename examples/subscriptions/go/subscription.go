@@ -170,5 +170,7 @@ func (s *Subscription) remove(ctx context.Context, step *hedgerow.Step) error {
 func (s *Subscription) setStatus(step *hedgerow.Step, status string) {
 	s.Status = status
 	s.Revision = max(s.Revision+1, step.Time.UnixMilli()) // also rises after a revert
-	SaveRow.Set(step, 0)
+	if SaveRow.Time(step).IsZero() {
+		SaveRow.Set(step, time.Second)
+	}
 }

@@ -9,10 +9,14 @@ x-node: &node
     HEDGEROW_STORE: postgres://hedgerow@postgres/hedgerow
     PGPASSWORD: ${POSTGRES_PASSWORD:?write it into .env}
     HEDGEROW_HTTP_ADDR: ":9090" # the default, 127.0.0.1, cannot be reached from other containers
-    HEDGEROW_HTTP_HOSTS: node-1,node-2 # a node refuses requests for other names
+    HEDGEROW_HTTP_HOSTS: hedgerow,node-1,node-2 # a node refuses requests for other names
+    HEDGEROW_WORKERS: "true" # services attach to run actors
+    HEDGEROW_STATE_PREFIX: pages/ # the prefixes of their actors, separated by commas
     HEDGEROW_CLIENT_TOKENS: rw ${SERVICE_TOKEN:?write it into .env}
     HEDGEROW_TOKEN: ${SERVICE_TOKEN:?write it into .env} # for the health check, and for `docker compose exec`
     HEDGEROW_SPILL_DIR: /data # the image's only writable folder
+  networks:
+    default: { aliases: [hedgerow] } # one name for all nodes
   depends_on:
     postgres: { condition: service_healthy }
   healthcheck:
@@ -51,7 +55,7 @@ services:
   service:
     build: { context: ../.., dockerfile: deploy/compose/service/Dockerfile }
     environment:
-      HEDGEROW_SERVER: http://node-1:9090,http://node-2:9090
+      HEDGEROW_SERVER: http://hedgerow:9090
       HEDGEROW_TOKEN: ${SERVICE_TOKEN:?write it into .env}
     ports: ["127.0.0.1:3000:3000"]
     depends_on: # Compose also stops the service before the nodes, so it can release its locks

@@ -26,6 +26,7 @@ export interface ServiceSpec {
   readonly depends_on?: Readonly<Record<string, unknown>>;
   readonly healthcheck: { readonly test: readonly string[] };
   readonly ports?: readonly string[];
+  readonly networks?: { readonly default: { readonly aliases: readonly string[] } };
 }
 
 interface Running {
@@ -54,7 +55,8 @@ export class ComposeProject {
   static async create(services: Readonly<Record<string, ServiceSpec>>): Promise<ComposeProject> {
     const network = await PrivateNetwork.create();
     const project = new ComposeProject(services, network, await network.addHost("machine"));
-    for (const name of Object.keys(services)) project.#hosts.set(name, await network.addHost(name));
+    for (const [name, { networks }] of Object.entries(services))
+      project.#hosts.set(name, await network.addHost(name, networks?.default));
     return project;
   }
 

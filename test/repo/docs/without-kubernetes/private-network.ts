@@ -31,8 +31,11 @@ export class PrivateNetwork {
     return new PrivateNetwork(namespace, hostsFile);
   }
 
-  /** Isolated hosts reach all hosts but each other. */
-  async addHost(name: string, { isIsolated = false } = {}): Promise<Host> {
+  /** Isolated hosts reach all hosts but each other. Several hosts may have the same alias. */
+  async addHost(
+    name: string,
+    { isIsolated = false, aliases = [] as readonly string[] } = {},
+  ): Promise<Host> {
     const number = ++this.#hostCount;
     const [address, port] = [`${SUBNET}.${number}`, `port${number}`];
     const namespace = await addNamespace();
@@ -42,7 +45,7 @@ export class PrivateNetwork {
     if (isIsolated) await link("set", port, "type", "bridge_slave", "isolated", "on");
     await $`ip -n ${namespace} addr add ${address}/24 dev eth0`;
     for (const device of ["lo", "eth0"]) await $`ip -n ${namespace} link set ${device} up`;
-    await appendFile(this.hostsFile, `${address} ${name}\n`);
+    await appendFile(this.hostsFile, `${[address, name, ...aliases].join(" ")}\n`);
     // `ip netns exec` makes a mount namespace too.
     const withNames = ["sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', this.hostsFile];
     return { address, within: ["ip", "netns", "exec", namespace, ...withNames] };

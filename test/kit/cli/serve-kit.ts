@@ -51,11 +51,12 @@ export async function serve(
 export async function startDev(
   folder: string,
   program: readonly string[],
+  flags: readonly string[] = [],
 ): Promise<[string, string, string]> {
   const port = freePortRange(6);
   const url = (node: number) => `http://127.0.0.1:${port + node}`;
   startProcess(
-    ["dev", "--http-port", `${port}`, "--peer-port", `${port + 3}`],
+    ["dev", "--http-port", `${port}`, "--peer-port", `${port + 3}`, ...flags],
     folder,
     {},
     program,

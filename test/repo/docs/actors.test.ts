@@ -6,10 +6,11 @@ import { connect, textOf } from "../../../src/client/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, startDev } from "../../kit/cli/serve-kit.ts";
-import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { programsOf } from "./examples.ts";
-import { blocksOf, ROOT } from "./manual.ts";
+import { ROOT } from "./manual.ts";
+import { serveFlags } from "./serve-flags.ts";
+import { blockWith } from "./shell.ts";
 import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/actors.md";
@@ -22,8 +23,8 @@ async function copyAuction({ folder }: ProgramTest): Promise<void> {
     await cp(join(ROOT, "examples/actors", file), join(folder, file));
 }
 
-function clientOf(url: string) {
-  const cluster = connect(url, { timeoutMs: START_MS });
+function clientOf(url: string, token?: string) {
+  const cluster = connect(url, { token, timeoutMs: START_MS });
   atEnd(() => cluster.close());
   const call = async (key: string, method: string, ...args: unknown[]) =>
     JSON.parse(textOf(await cluster.sendToOwner(key, JSON.stringify({ method, args }))));
@@ -33,9 +34,9 @@ function clientOf(url: string) {
   return { cluster, call, read, makeDue };
 }
 
-/** Starts a node with the page's flag for a prefix, and the program beside it. */
-async function startPod(page: ProgramTest, prefix: string, options: StartOptions = {}) {
-  const { url } = await serve(page.folder, ["--state-prefix", prefix]);
+/** Starts a shared node with this prefix, and the program as its worker. */
+async function startWorker(page: ProgramTest, prefix: string, options: StartOptions = {}) {
+  const { url } = await serve(page.folder, ["--workers", "--state-prefix", prefix]);
   await page.start({ url, ...options });
   return { url, ...clientOf(url) };
 }
@@ -50,10 +51,12 @@ test("no line of the auction's programs encodes, decodes or dispatches", () => {
 testProgram(
   PAGE,
   "auction",
-  "on a plain dev, it takes a bid, refuses one and closes, for bidders of all languages",
+  "on dev, it takes a bid, refuses one and closes, for bidders of all languages",
   async (page) => {
     await copyAuction(page);
-    const [url, otherUrl] = await startDev(page.folder, PROGRAM);
+    // The same programs work with the sidecars of a plain `dev`.
+    const flags = page.language === "js" ? [] : ["--workers"];
+    const [url, otherUrl] = await startDev(page.folder, PROGRAM, flags);
     const auctioneer = await page.start({ name: "auctioneer", url });
     const { call, read } = clientOf(otherUrl);
     const failure = (...given: Parameters<typeof call>) => failureOf(call(...given));
@@ -109,7 +112,10 @@ testProgram(
 testProgram(PAGE, "caller", "bids, and a mistyped id stores no auction", async (page) => {
   await copyAuction(page);
   const language = page.language === "js" ? "python" : "js";
-  const { url, call, read } = await startPod(page, "auctions/", { name: "auctioneer", language });
+  const { url, call, read } = await startWorker(page, "auctions/", {
+    name: "auctioneer",
+    language,
+  });
   await call("auctions/lamp", "open", 3_600);
   expect(await page.run({ url, args: ["lamp"] })).toBe("price 10\n");
   expect(await page.run({ url, args: ["lmap"] })).toBe("refused: closed\n");
@@ -118,7 +124,10 @@ testProgram(PAGE, "caller", "bids, and a mistyped id stores no auction", async (
 
 testProgram(PAGE, "call", "opens an auction, and a second time exits with 3", async (page) => {
   await copyAuction(page);
-  const { url, call } = await startPod(page, "auctions/", { name: "auctioneer", language: "js" });
+  const { url, call } = await startWorker(page, "auctions/", {
+    name: "auctioneer",
+    language: "js",
+  });
   await call("auctions/1", "open", 60); // waits for the service
   const edit = (source: string) => source.replace("[60]", "[3600]");
   expect(await page.run({ url, edit })).toMatch(/"status":"open","price":0,.*auctions\/7/s);
@@ -145,7 +154,7 @@ testProgram(
       },
     });
     atEnd(() => payments.stop(true));
-    const { call, read, makeDue } = await startPod(page, "orders/", {
+    const { call, read, makeDue } = await startWorker(page, "orders/", {
       port: Number(payments.port),
     });
     await call("orders/1", "place", 500);
@@ -178,7 +187,7 @@ testProgram(
 
 testProgram(PAGE, "erasure", "an account's alarm has the account erased", async (page) => {
   const prefixes = ["--state-prefix", "accounts/", "--state-prefix", "erasures/"];
-  const { url } = await serve(page.folder, prefixes);
+  const { url } = await serve(page.folder, ["--workers", ...prefixes]);
   await page.start({ url, edit: (source) => source.replace("days=30", "days=0") });
   const { cluster, call, read } = clientOf(url);
   await call("accounts/ann", "open", "ann@example.com");
@@ -192,7 +201,7 @@ testProgram(PAGE, "erasure", "an account's alarm has the account erased", async 
 testProgram(PAGE, "rate limit", "admits the limit, and cleans up", async (page) => {
   // A longer window, since a busy machine may need a minute.
   const edit = (source: string) => source.replace(/\b60\b/g, "3600").replace("100", "5");
-  const { call, read, makeDue } = await startPod(page, "limits/", { edit });
+  const { call, read, makeDue } = await startWorker(page, "limits/", { edit });
   const admit = () =>
     call("limits/acme", "admit").then(
       () => "admitted",
@@ -216,7 +225,7 @@ testProgram(
   async (page) => {
     await mkdir(join(page.folder, "node_modules"), { recursive: true });
     await symlink(join(ROOT, "node_modules/zod"), join(page.folder, "node_modules/zod"));
-    const { url } = await serve(page.folder, ["--state-prefix", "shows/"]);
+    const { url } = await serve(page.folder, ["--workers", "--state-prefix", "shows/"]);
     const { cluster, call, read } = clientOf(url);
     const states = { sold: { revenue: 500 }, empty: {}, idle: { revenue: 7 } };
     for (const [id, state] of Object.entries(states))
@@ -239,20 +248,33 @@ testProgram(
   },
 );
 
-testProgram(PAGE, "two clusters", "each service serves all its keys", async (page) => {
-  await copyAuction(page);
-  const { source = "" } = blocksOf(PAGE).find(({ name }) => name === "two clusters") ?? {};
-  const { url } = await sharedPostgres();
-  const withStore = (flags = "") => flags.replace(/'postgres:.*\?(.*)'/, `${url}?$1`);
-  const [first = [], second = []] = Array.from(source.matchAll(/serve (.*?) +#/g), ([, flags]) =>
-    withStore(flags).split(" "),
-  );
-  const [auctions, orders] = [await serve(page.folder, first), await serve(page.folder, second)];
-  await page.start({ name: "auctioneer", language: "js", url: auctions.url });
-  await page.start({ name: "orders", url: orders.url });
-  const [auctionClient, orderClient] = [clientOf(auctions.url), clientOf(orders.url)];
-  for (let n = 0; n < 10; n++) {
-    expect(await auctionClient.call(`auctions/${n}`, "open", 60)).toBeNull();
-    expect(await orderClient.call(`orders/${n}`, "place", 500)).toBeNull();
-  }
-});
+testProgram(
+  PAGE,
+  "shared nodes",
+  "two services run their actors with the page's tokens, and the shop may only call auctions",
+  async (page) => {
+    await copyAuction(page);
+    const tokens = { AUCTIONEER_TOKEN: crypto.randomUUID(), SHOP_TOKEN: crypto.randomUUID() };
+    await Bun.write(join(page.folder, "tokens"), blockWith(PAGE, "scope shop", tokens));
+    const flags = [...serveFlags(PAGE, "shared nodes", {}), "--client-token-file", "tokens"];
+    const { url } = await serve(page.folder, flags);
+    await page.start({
+      name: "auctioneer",
+      language: "js",
+      url,
+      edit: (source) => source.replace("actors:", `token: "${tokens.AUCTIONEER_TOKEN}", $&`),
+    });
+    await page.start({
+      name: "orders",
+      url,
+      edit: (source) => source.replace("actors=", `token="${tokens.SHOP_TOKEN}", $&`),
+    });
+    const { call, read } = clientOf(url, tokens.SHOP_TOKEN);
+    for (let n = 0; n < 10; n++) {
+      expect(await call(`auctions/${n}`, "open", 60)).toBeNull();
+      expect(await call(`orders/${n}`, "place", 500)).toBeNull();
+    }
+    expect(await read("orders/0")).toMatchObject({ status: "open" });
+    expect(await failureOf(read("auctions/0"))).toMatchObject({ code: "forbidden" });
+  },
+);

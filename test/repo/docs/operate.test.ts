@@ -81,20 +81,28 @@ test("the scopes of operate/security.md give each service its own names", async 
 });
 
 test.skipIf(Bun.which("openssl") === null || Bun.which("kubectl") === null)(
-  "the Secret of two services in operate/deploy.md gives each its own names",
+  "the commands of operate/deploy.md add a service's token, and keep the others",
   async () => {
     const folder = await temporaryFolder();
-    const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "hedgerow-clients" } };
+    const full = crypto.randomUUID();
+    const metadata = { name: "hedgerow-clients" };
+    const secret = {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata,
+      data: { tokens: btoa(`rw ${full}`) },
+    };
     await Bun.write(join(folder, "secret.json"), JSON.stringify(secret));
-    const commands = blockWith("docs/operate/deploy.md", "scope shop", {
-      "secret hedgerow-clients": "--local -f secret.json -o json",
+    const commands = blockWith("docs/operate/deploy.md", "name=billing", {
+      "get secret hedgerow-clients": "patch --local -f secret.json --patch {}",
+      "patch secret hedgerow-clients": "patch --local -f secret.json -o json",
+      "kubectl -n my-namespace annotate": "#",
     });
-    const variables = { rw: crypto.randomUUID(), ro: crypto.randomUUID() };
-    const { stringData } = JSON.parse(await runCommands(commands, folder, variables));
-    const rightsOf = await rightsAt(stringData.tokens);
-    const tokens = [stringData["shop-token"], stringData["billing-token"], variables.rw];
-    const rights = await Promise.all(tokens.map((each) => rightsOf(each, "shop/1", "billing/1")));
-    expect(rights).toEqual(["rw -", "ro rw", "rw rw"]);
+    const { data, stringData } = JSON.parse(await runCommands(commands, folder));
+    const rightsOf = await rightsAt(atob(data.tokens));
+    const tokens = [stringData["billing-token"], full];
+    const rights = tokens.map((each) => rightsOf(each, "shop/1", "subscriptions/1"));
+    expect(await Promise.all(rights)).toEqual(["- rw", "rw rw"]);
   },
 );
 

@@ -75,18 +75,21 @@ async function startService(language: Language) {
   const database = await PostgresServer.start();
   atEnd(() => database[Symbol.asyncDispose]());
   // The guide's setup prints the flags of its nodes, in place of starting three. `dev` adds `--queue-functions`.
-  const setup = blockWith(GUIDE, "hedgerow dev --store", {
+  const setup = blockWith(GUIDE, "hedgerow dev --workers", {
     "postgres://postgres@localhost/shop": database.url,
     "hedgerow dev": "echo",
   });
   const printed = await runCommands(setup, folder, {
     PATH: `${findPostgres()}:${process.env.PATH}`,
   });
-  const flags = printed.slice(printed.lastIndexOf("--store")).trim().split(" ");
+  const flags = printed.slice(printed.lastIndexOf("--workers")).trim().split(" ");
   const { bank, chargesUrl } = startBank();
-  // As in the manifests, the node needs a token.
-  const token = crypto.randomUUID();
-  await Bun.write(join(folder, "tokens"), `rw ${token}\n`);
+  // As in the deploy guide, the service has a token for its prefix alone.
+  const [token, serviceToken] = [crypto.randomUUID(), crypto.randomUUID()];
+  await Bun.write(
+    join(folder, "tokens"),
+    `rw ${token}\nscope billing ${serviceToken} rw:${PREFIX}*`,
+  );
   const { url } = await serve(folder, [
     ...flags,
     "--queue-functions",
@@ -100,7 +103,7 @@ async function startService(language: Language) {
     CHARGES_URL: chargesUrl,
     DATABASE_URL: `${database.url}?sslmode=disable`,
   };
-  const program = startProcess([], folder, env, command);
+  const program = startProcess([], folder, { ...env, HEDGEROW_TOKEN: serviceToken }, command);
   const cluster = connect(url, { token, timeoutMs: WAIT_MS });
   atEnd(() => cluster.close());
 
@@ -189,7 +192,7 @@ describe.each([...LANGUAGES])("%s", (language) => {
     expect([await rowsOf("hedgerow.logtable_inbox"), await stateOf("bob")]).toEqual([[], {}]);
   });
 
-  test("a queued call uses no attempt while its pod lacks the method, a parameter or the version", async () => {
+  test("a queued call uses no attempt while its worker lacks the method, a parameter or the version", async () => {
     const { cluster, database, start, waitFor } = await startService(language);
     await start("ann"); // the service has attached
     await cluster.put(`${PREFIX}version`, '{"__hedgerow_version":2}');

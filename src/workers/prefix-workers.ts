@@ -1,9 +1,9 @@
 import type { AlarmPolicies, AlarmPolicy, StepRequest } from "../api/step-runner.ts";
 import type { ProcessStateHandlers } from "../attach/state-handlers.ts";
-import { MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
 import { versionOfState } from "../states/state-versions.ts";
 import type { WorkerGroup } from "./worker-group.ts";
+import { attemptLimitOf } from "./worker-slots.ts";
 
 export interface ChosenWorker {
   readonly group: WorkerGroup;
@@ -41,7 +41,7 @@ export class PrefixWorkers {
     const sumOf = (limitOf: (handlers: ProcessStateHandlers) => number) =>
       groups.reduce((sum, { handlers, ids }) => sum + ids.length * limitOf(handlers), 0);
     this.count = sumOf(() => 1);
-    this.maxAttempts = sumOf((each) => each.maxConcurrentAlarms(prefix) ?? MAX_CONCURRENT_ALARMS);
+    this.maxAttempts = sumOf((each) => attemptLimitOf(each, prefix));
     this.maxThreads = sumOf((each) => each.maxThreads(prefix) ?? Infinity);
 
     const versionOf = (handlers: ProcessStateHandlers) => handlers.versionOf(prefix) ?? 1;

@@ -6,9 +6,15 @@ import type { StepCall } from "./step-call.ts";
 /** Maximum attempts of all prefixes in one worker. Messages keep the rest of its handlers. */
 const MAX_ATTEMPTS = (7 / 8) * SERVICE_BOUNDS.running;
 
+/** Maximum attempts of a prefix in one worker. More than it has threads would wait there, and be postponed. */
+export function attemptLimitOf(handlers: ProcessStateHandlers, prefix: string): number {
+  const declared = handlers.maxConcurrentAlarms(prefix) ?? MAX_CONCURRENT_ALARMS;
+  return Math.min(declared, handlers.maxThreads(prefix) ?? Infinity);
+}
+
 /** Counts the attempts that run in one worker, for all owners together. */
 export class WorkerSlots {
-  readonly #byPrefix = new Map<string, { alarms: number; queued: number }>();
+  readonly #byPrefix = new Map<string, number>();
   /** The spare slots that are taken, each named "DEPTH PREFIX". */
   readonly #spares = new Set<string>();
   #total = 0;
@@ -16,19 +22,16 @@ export class WorkerSlots {
   constructor(private readonly handlers: ProcessStateHandlers) {}
 
   /** A prefix without a slot always gets one, so a prefix whose handlers hang cannot stop another. */
-  hasFree({ prefix, isQueued }: StepCall["step"]): boolean {
-    const { alarms, queued } = this.#countsOf(prefix);
-    const held = alarms + queued;
-    if (held >= (this.handlers.maxConcurrentAlarms(prefix) ?? MAX_CONCURRENT_ALARMS)) return false;
-    if (isQueued === true && queued >= (this.handlers.maxThreads(prefix) ?? Infinity)) return false;
+  hasFree({ prefix }: StepCall["step"]): boolean {
+    const held = this.#byPrefix.get(prefix) ?? 0;
+    if (held >= attemptLimitOf(this.handlers, prefix)) return false;
     return held === 0 || this.#total < MAX_ATTEMPTS;
   }
 
   /** Returns the function that frees the slot. */
-  take({ prefix, isQueued }: StepCall["step"]): () => void {
-    const counts = this.#countsOf(prefix);
+  take({ prefix }: StepCall["step"]): () => void {
     const count = (change: number) => {
-      counts[isQueued === true ? "queued" : "alarms"] += change;
+      this.#byPrefix.set(prefix, (this.#byPrefix.get(prefix) ?? 0) + change);
       this.#total += change;
     };
     count(1);
@@ -44,11 +47,5 @@ export class WorkerSlots {
     if (this.#spares.has(name)) return null;
     this.#spares.add(name);
     return () => void this.#spares.delete(name);
-  }
-
-  #countsOf(prefix: string): { alarms: number; queued: number } {
-    const counts = this.#byPrefix.get(prefix) ?? { alarms: 0, queued: 0 };
-    this.#byPrefix.set(prefix, counts);
-    return counts;
   }
 }

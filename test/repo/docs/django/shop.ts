@@ -59,7 +59,8 @@ export class Shop {
       PATH: `${dirname(python)}:${process.env.PATH}`,
       PYTHONUNBUFFERED: "1",
       PYTHONDONTWRITEBYTECODE: "", // without cached bytecode each process takes seconds to start
-      PGHOST: "127.0.0.1",
+      PGHOST: join(postgres.folder, "data"), // a Unix socket
+      PGPASSWORD: "p@ss/w ord%+",
       PGPORT: `${postgres.port}`,
       PGUSER: name,
       PGDATABASE: name,

@@ -133,6 +133,24 @@ def test_the_fixture_is_the_node(hedgerow_worker):
     assert hedgerow_worker.client.get("a").value == "b"
 `;
 
+const LIVE_SERVER_TEST = `
+import json, urllib.request
+from channels.testing import ChannelsLiveServerTestCase
+from websockets.sync.client import connect
+from shop.live import announce
+from shop.models import Show
+
+class SocketTests(ChannelsLiveServerTestCase):
+    serve_static = False
+
+    def test_an_order_reaches_the_socket(self):
+        announce(show := Show.objects.create(seats=5))
+        with connect(f"{self.live_server_ws_url}/shows/{show.pk}/seats", proxy=None) as socket:
+            self.assertEqual(json.loads(socket.recv(60)), {"free": 5})
+            urllib.request.urlopen(f"{self.live_server_url}/shows/{show.pk}/orders", b"seats=2").close()
+            self.assertEqual(json.loads(socket.recv(60)), {"free": 3})
+`;
+
 describe.each([OLDEST, NEWEST])("Django $django", (version) => {
   const shopTest = (title: string, body: (shop: Shop) => Promise<void>, hasDaphne = true): void =>
     test(
@@ -182,14 +200,30 @@ describe.each([OLDEST, NEWEST])("Django $django", (version) => {
     expect(connections()).toBe(0);
   });
 
-  shopTest("the tests pass under pytest-django, also as functions", async (shop) => {
+  shopTest("the server of ChannelsLiveServerTestCase reaches no cluster", async (shop) => {
     const connections = await addAppTests(shop);
-    await shop.append("shop/test_functions.py", PYTEST_FUNCTIONS);
-    const files = "shop/tests.py shop/test_app.py shop/test_functions.py";
-    const output = await shop.run(`pytest --ds mysite.settings --reuse-db -n 2 ${files}`);
-    expect(output).toContain(`${APP_TESTS + 7} passed`);
+    await shop.append("shop/test_sockets.py", LIVE_SERVER_TEST);
+    await shop.edit(
+      "mysite/settings.py",
+      '"NAME":',
+      '"TEST": {"NAME": "test_" + os.environ["PGDATABASE"]}, "NAME":',
+    );
+    await shop.run("python manage.py test shop.tests.HoldTests shop.test_sockets");
     expect(connections()).toBe(0);
   });
+
+  shopTest(
+    "the tests pass under pytest-django, also as functions and with a pool",
+    async (shop) => {
+      await shop.append("mysite/settings.py", 'DATABASES["default"]["OPTIONS"] = {"pool": True}\n');
+      const connections = await addAppTests(shop);
+      await shop.append("shop/test_functions.py", PYTEST_FUNCTIONS);
+      const files = "shop/tests.py shop/test_app.py shop/test_functions.py";
+      const output = await shop.run(`pytest --ds mysite.settings --reuse-db -n 2 ${files}`);
+      expect(output).toContain(`${APP_TESTS + 7} passed`);
+      expect(connections()).toBe(0);
+    },
+  );
 });
 
 /** Each handler keeps its connection for a moment, so a rollout meets running handlers, and a backlog lasts. */

@@ -45,6 +45,7 @@ td { border-top: 1px solid var(--line); }
 td:not(:first-child), th { white-space: nowrap; }
 #attached :is(td, th) { white-space: normal; overflow-wrap: break-word; }
 #attached td:nth-child(2) { overflow-wrap: anywhere; }
+#workers td:is(:first-child, :last-child) { white-space: normal; overflow-wrap: anywhere; }
 th, dt { font-weight: 400; font-size: 13px; }
 
 /* Frame */
@@ -227,5 +228,6 @@ del { background: var(--bad-tint); color: var(--bad); }
   #attached :is(td, th) { padding: 0; border: 0; }
   #attached tr > :nth-child(2) { grid-area: 1 / 1 / 2 / 4; }
   #attached td:nth-child(2) { font-weight: 600; }
+  #workers :is(td, th):first-child { min-width: 80px; }
 }
 `;

@@ -1,6 +1,7 @@
 // The dashboard's list of attached processes, in headless Chromium.
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser } from "playwright-core";
+import { attach, keyState } from "../../../src/client/node.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { attachingNode, SHARDS, WITH_SHARDS } from "../../unit/attach/slow/nodes.ts";
 import { apiAt, LEADER, outcomeOf, OWNER, RawProcess } from "../../unit/attach/slow/raw-process.ts";
@@ -126,6 +127,37 @@ testInBrowser(
     expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
     expect(await violations(page)).toEqual([]);
     expect(problems).toEqual([]);
+  },
+);
+
+testInBrowser(
+  "with --workers the page counts each prefix's workers, and names a prefix without one",
+  async () => {
+    const { url } = await serve(await testFolder(), [
+      "--workers",
+      "--state-prefix",
+      "orders/,subs/",
+    ]);
+    const { page, problems } = await openDashboard(browser, url, 390);
+    await page.locator("#attention li", { hasText: "orders/no worker" }).waitFor();
+
+    await using workers = new AsyncDisposableStack();
+    const keyStates = { "orders/": keyState({ initial: {}, onMessage() {} }) };
+    for (let count = 0; count < 5; count++) workers.use(await attach(url, { keyStates }));
+    await page.locator("#prefix-workers tr", { hasText: "and 2 more" }).waitFor();
+    expect(await page.locator("#prefix-workers td").allTextContents()).toEqual([
+      ...["orders/", "1", "5", expect.stringMatching(/ and 2 more$/)],
+      ...["subs/", "–", "none", "–"],
+    ]);
+    expect(await page.locator("#attention li").allTextContents()).toEqual([
+      expect.stringContaining("subs/no worker"),
+    ]);
+    for (const id of ["#attached", "#leading"])
+      expect(await page.locator(id).isHidden()).toBe(true);
+    expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
+    expect(await violations(page)).toEqual([]);
+    expect(problems).toEqual([]);
+    await page.close();
   },
 );
 

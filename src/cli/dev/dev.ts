@@ -2,7 +2,6 @@ import { rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { usageError } from "../../errors.ts";
 import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill-capacity.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { command } from "../command.ts";
@@ -12,6 +11,7 @@ import { CONTROL_VARIABLE } from "./node-commands.ts";
 import { checkPortsFree, nodeEnvironment, planNodes, serveArguments } from "./plan.ts";
 import { DevSession } from "./session.ts";
 import { devView } from "./view.ts";
+import { refuseWorkersWithoutStore } from "../serve/attach.ts";
 import { impliedFlags } from "../serve/implied-flags.ts";
 import { JSON_FLAG, SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 
@@ -75,8 +75,7 @@ export default command({
   },
   async run(context, config) {
     // Checks everything before there is anything to clean up.
-    if (config.workers && config.store === NO_STORE)
-      throw usageError("--workers needs a database for its actors: leave out --store none");
+    refuseWorkersWithoutStore(config);
     const planned = planNodes(config.nodes, config);
     checkPortsFree(planned);
     const temporary = config.store === null ? await mkdtemp(join(tmpdir(), "hedgerow-dev-")) : null;

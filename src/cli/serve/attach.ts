@@ -2,6 +2,7 @@ import type { AttachMode } from "../../attach/attach-server.ts";
 import { usageError } from "../../errors.ts";
 import type { ClientListeners } from "../../http/client-listeners.ts";
 import type { Core, NodeDependencies } from "../../node/core.ts";
+import { NO_STORE } from "../../store/open.ts";
 import { flagName } from "../flag.ts";
 import type { ServeConfig } from "../flags.ts";
 
@@ -12,6 +13,7 @@ export async function loadAttachServer(
 ): Promise<NodeDependencies["createAttachServer"]> {
   if (!config.attach) return undefined;
   refuseExcludedFlags(config);
+  refuseWorkersWithoutStore(config);
   if (config.workers) {
     const { WorkerServer } = await import("../../workers/worker-server.ts");
     return (node, runtime) => new WorkerServer(node, runtime, mode);
@@ -28,6 +30,17 @@ export async function awaitAttachedProcesses(
   if (attachServer === null) return;
   listeners.dismissOtherClients();
   await attachServer.release().catch(() => {}); // the node's stop reports failures
+}
+
+/** Throws `invalid_argument`. The node's own error would name the shards, which `--workers` only implies. */
+export function refuseWorkersWithoutStore(flags: {
+  readonly workers: boolean;
+  readonly store: string | null;
+}): void {
+  if (flags.workers && flags.store === NO_STORE)
+    throw usageError(
+      "--workers needs a database for its actors: give one in place of --store none",
+    );
 }
 
 function refuseExcludedFlags(config: ServeConfig): void {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { attach, connect, keyState, textOf } from "../../../../src/client/node.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
-import { serve, startProcess } from "../../../kit/cli/serve-kit.ts";
+import { ANY_PORTS, serve, startProcess } from "../../../kit/cli/serve-kit.ts";
 import { until } from "../../../kit/wait.ts";
 import { type Dev, withDev } from "../dev-kit.ts";
 
@@ -102,10 +102,12 @@ test("dev --workers keeps its actors in the database of --store, and refuses to 
     };
     await withDev(1, use, ["--workers", "--store", store, "--state-prefix", "counters/"]);
   }
-  expect(await cli(["dev", "--workers", "--store", "none"])).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining("--workers needs a database"),
-  });
+  for (const command of [["dev"], ["serve", ...ANY_PORTS]]) {
+    expect(await cli([...command, "--workers", "--store", "none"])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("--workers needs a database"),
+    });
+  }
 });
 
 test("attaching to a plain test node adds a prefix with keys, and replaces only the demo's handlers that the service has", async () => {

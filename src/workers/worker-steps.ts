@@ -195,7 +195,7 @@ export class WorkerSteps implements StepRunner {
     const { runtime, directory } = this.options;
     const waitedMs = runtime.clock.now() - beganAt;
     const maxMs = attempt === undefined ? MAX_WAIT_SHARE * context.timeoutMs : ATTEMPT_WAIT_MS;
-    if (waitedMs < maxMs) return maxMs - waitedMs;
+    if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
     const name = JSON.stringify(prefix);
     if (attempt !== undefined && directory.workersOf(prefix).count > 0) {
       const problem = `no worker of ${name} has had a free slot`;

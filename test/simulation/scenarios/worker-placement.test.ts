@@ -173,14 +173,13 @@ describe("moving a service", () => {
     expect(heldBy(sidecar)).toBe(SHARDS);
   });
 
-  test("control: shared nodes that stay in the placement keep their keys from the sidecar", () => {
+  test("control: shared nodes that stay in the placement fail the calls of their keys", () => {
     const sidecar = moveAndUndo(({ core: { owners } }) => {
       const setEndpoint = owners.setEndpoint.bind(owners);
       owners.setEndpoint = async (endpoint) =>
         endpoint === null ? undefined : setEndpoint(endpoint);
     });
-    story.pass(5 * LEASE_MS);
-    expect(heldBy(sidecar)).toBeLessThan(SHARDS);
+    expect(failuresOf("move", sidecar, LEASE_MS / 4)).toContain("unavailable");
   });
 });
 

@@ -181,6 +181,8 @@ const STATE_TRIAL = inFolder(
 );
 const INBOX_NEIGHBORS = "test/interop/inbox-neighbors.test.ts";
 const INBOX_REMOVALS = "test/interop/inbox-removals.test.ts";
+const SHARED_NODES = inFolder("process/shared-nodes", "move", "flag", "cut-link");
+const PLATFORM_ROLLOUT = "test/process/shared-nodes/platform-rollout.test.ts";
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-history}.test.ts";
@@ -223,6 +225,8 @@ export const EXTENDED_ONLY: readonly string[] = [
   STATE_TRIAL,
   INBOX_NEIGHBORS,
   INBOX_REMOVALS,
+  SHARED_NODES,
+  PLATFORM_ROLLOUT,
   FAILING_ALARMS,
   JOBS_DUE_TOGETHER,
   SCHEDULES_BEHIND_NGINX,
@@ -419,9 +423,10 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...STATE_TRIAL,
       "test/process/blocking-handlers.test.ts",
       DELETED_ACTORS,
+      ...SHARED_NODES,
     ],
     lanes: 2,
-    needs: [...CLIENT_NEEDS, "faketime"],
+    needs: [...CLIENT_NEEDS, "faketime", "haproxy"],
     isLong: true,
   },
   schedules: {
@@ -619,10 +624,11 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
       "test/release/from-clone.test.ts",
       "test/repo/docs/year.test.ts",
+      PLATFORM_ROLLOUT,
     ],
-    wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS],
+    wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS, PLATFORM_ROLLOUT],
     lanes: 1,
-    needs: CLIENT_NEEDS,
+    needs: [...CLIENT_NEEDS, "haproxy"],
     isTimed: true,
   },
   "node-times": {

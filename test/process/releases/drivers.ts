@@ -2,7 +2,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import type { PrepareDriver } from "../../interop/client-trial/drivers.ts";
-import { buildWithGoClient } from "../../interop/go-kit.ts";
+import { buildGoProgram } from "../../interop/go-kit.ts";
 import { installPythonClient } from "../../kit/python.ts";
 import type { Release } from "../../kit/released.ts";
 
@@ -22,7 +22,7 @@ export async function buildDrivers(
 /** Builds the release's own drivers of a trial with the release's clients, in subfolders of `folder`. */
 export async function releasedDrivers(
   release: Release,
-  trial: "client-trial" | "attach-trial",
+  trial: "client-trial" | "attach-trial" | "state-trial",
   folder: string,
 ): Promise<DriverCommand[]> {
   const root = join(folder, release.name);
@@ -30,14 +30,14 @@ export async function releasedDrivers(
   const source = (file: string) => join(root, "test/interop", trial, file);
   const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
   const python = ["env", sources, await installPythonClient()];
-  const goProgram = await Bun.file(source("driver.go")).text();
+  const goClient = { name: release.name, folder: join(root, "clients/go") };
   return buildDrivers(
     {
       // Node resolves "hedgerow/client" by the nearest package.json, which is the release's.
       Node: async () => ["node", source("driver.mjs")],
       "Python with threads": async () => [...python, source("driver_threads.py")],
       "Python with asyncio": async () => [...python, source("driver_asyncio.py")],
-      Go: async (module) => [await buildWithGoClient(goProgram, module, join(root, "clients/go"))],
+      Go: async () => [await buildGoProgram(source("driver.go"), goClient)],
     },
     folder,
   );

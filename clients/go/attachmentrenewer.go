@@ -25,8 +25,8 @@ type attachmentRenewer struct {
 	sequence uint64
 	// Sequence of the first request that has the process's present state. noSequence once it or a later one has succeeded.
 	awaited uint64
-	// The attachment lasts at least until this time.
-	expiresAt time.Time
+	// When the last successful renewal was sent, or else the start of the attachment.
+	renewedAt time.Time
 	// Asks for the next renewal soon, since one has reached a node without --workers.
 	misrouted chan struct{}
 	// The errors of unsupported work that were reported, by message.
@@ -45,7 +45,7 @@ type renewal struct {
 func newAttachmentRenewer(a *attachment) *attachmentRenewer {
 	return &attachmentRenewer{
 		attachment: a, successes: make(chan renewal), interval: a.settings.Lease.AsDuration() / 8,
-		expiresAt: time.Now().Add(a.settings.Lease.AsDuration()), misrouted: make(chan struct{}, 1),
+		renewedAt: time.Now(), misrouted: make(chan struct{}, 1),
 		unsupported: map[string]bool{}, earlierFailures: a.process.taskFailures.since(nil),
 	}
 }
@@ -84,8 +84,9 @@ func (r *attachmentRenewer) changes() <-chan struct{} {
 func (r *attachmentRenewer) renew() {
 	a := r.attachment
 	if a.settings.GetIsWorker() {
-		if hasPassed(r.expiresAt) { // the home may be paused, and the other nodes then cannot say that the attachment has ended
-			a.fail(renewing, newError(ErrClaimLost, nil, "no renewal has succeeded for a lease: check the nodes and the network"))
+		// The home may be paused, and the other nodes then cannot say that the attachment has ended.
+		if hasPassed(r.renewedAt.Add(unrenewedLeases * a.settings.Lease.AsDuration())) {
+			a.fail(renewing, newError(ErrClaimLost, nil, "no renewal has succeeded for two leases: check the nodes and the network"))
 			return
 		}
 		if r.awaited != noSequence {
@@ -157,8 +158,8 @@ func (r *attachmentRenewer) apply(done renewal) {
 	if n.grants.hasApplied(done.sequence) {
 		return
 	}
-	r.expiresAt = done.sentAt.Add(a.settings.Lease.AsDuration())
-	n.leader.Store(&knownLeader{done.response.Leader, r.expiresAt})
+	r.renewedAt = done.sentAt
+	n.leader.Store(&knownLeader{done.response.Leader, done.sentAt.Add(a.settings.Lease.AsDuration())})
 	n.grants.apply(done.sequence, done.sentAt, done.response)
 	n.succeed(renewing)
 	n.noteUnserved(done.response.GetUnserved(), a.settings)

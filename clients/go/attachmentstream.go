@@ -12,12 +12,12 @@ func (a *attachment) keepReading(ctx context.Context) {
 	if !await(ctx, a.renewed) {
 		return
 	}
-	failures, openingTime := 0, slowOpeningTime
+	failures, unopened := 0, 0
 	for sequence := uint64(1); ctx.Err() == nil; sequence++ {
-		hasResponded, err := a.read(ctx, sequence, openingTime)
-		openingTime = min(2*openingTime, workerIdleTimeout)
+		hasResponded, err := a.read(ctx, sequence, min(slowTime(slowOpeningTime, unopened), workerIdleTimeout))
+		unopened++
 		if hasResponded {
-			failures, openingTime = 0, slowOpeningTime
+			failures, unopened = 0, 0
 			a.process.reportGap()
 		}
 		if ctx.Err() == nil {

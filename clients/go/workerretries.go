@@ -11,8 +11,12 @@ const (
 	slowResultTime = 250 * time.Millisecond
 	// A worker waits this long for Attach, or for a stream's first response, before it tries another node.
 	slowOpeningTime = 500 * time.Millisecond
+	// Those two times double after this many attempts. A balancer may choose the paused node several times in a row.
+	attemptsPerDoubling = 3
 	// A worker's stream is broken after this time without a byte. Heartbeats come each second.
 	workerIdleTimeout = 2 * time.Second
+	// A worker gives its attachment up after this many leases without a renewal. After one, the node may still have it.
+	unrenewedLeases = 2
 	// A worker retries a request for this time before it reports the failure.
 	workerPatience = 3 * time.Second
 	// Minimum time between two reconnects after misrouted requests.
@@ -81,14 +85,19 @@ func (w *workerRetries) forget(sources outageSource) {
 	maps.DeleteFunc(w.failing, func(source outageSource, _ failureRun) bool { return source&sources != 0 })
 }
 
-// raceRequests calls send, and again on a new connection after delay, then after twice as long each time. It ends like
+// slowTime is the time after which an attempt counts as slow, if earlier ones were. It grows, since all nodes may be slow.
+func slowTime(first time.Duration, earlier int) time.Duration {
+	return first << min(earlier/attemptsPerDoubling, 16)
+}
+
+// raceRequests calls send, and again on a new connection after each slowTime that begins with delay. It ends like
 // the first call that ends. The others go on, and onUnused gets their responses unless it is nil.
 func raceRequests[Response any](
 	e *endpoint, delay time.Duration, send func() (Response, *Error), onUnused func(Response),
 ) (response Response, failure *Error) {
 	var first sync.Once
 	ended := make(chan struct{})
-	for ; ; delay *= 2 {
+	for earlier := 0; ; earlier++ {
 		go func() {
 			own, ownFailure := send()
 			hasWon := false
@@ -100,7 +109,7 @@ func raceRequests[Response any](
 		select {
 		case <-ended:
 			return response, failure
-		case <-time.After(delay):
+		case <-time.After(slowTime(delay, earlier)):
 			e.reconnect()
 		}
 	}

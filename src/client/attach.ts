@@ -9,6 +9,10 @@ import { WEB_PLATFORM } from "./connect.ts";
  * handles messages in the node's place. It outlasts the node's restarts, and stays alive until you close the result.
  * No handler runs before this call has returned.
  *
+ * Nodes with `--workers` may be behind a load balancer. The process is then a worker, which runs only `actors` and
+ * `keyStates`. Other handlers and `whileLeader`, `whileOwner` and `observeOwned` throw `not_supported`, and so does
+ * `owned` outside a step of its key.
+ *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
  * With `actors` or `keyStates` it throws `not_found` if the cluster lacks a prefix, and `not_supported` at a node before

@@ -810,6 +810,22 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "slowOpeningTime",
     },
     {
+      what: "attempts after which those two times double",
+      count: 3,
+      why: "A balancer may choose a paused node several times in a row, and nodes that are all slow must get few duplicates.",
+      typescript: "worker-retries.ts ATTEMPTS_PER_DOUBLING",
+      python: "worker_retries.py _ATTEMPTS_PER_DOUBLING",
+      go: "attemptsPerDoubling",
+    },
+    {
+      what: "leases without a renewal after which a worker attaches again by itself",
+      count: 2,
+      why: "A busy worker's renewals may arrive although it reads no response in time. Leaving would fail its steps.",
+      typescript: "worker-retries.ts UNRENEWED_LEASES",
+      python: "worker_retries.py UNRENEWED_LEASES",
+      go: "unrenewedLeases",
+    },
+    {
       what: "silence after which the stream is replaced",
       ms: 2_000,
       why: "Heartbeats come each second, and steps wait in a stream that passes through a paused node.",

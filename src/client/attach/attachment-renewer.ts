@@ -6,6 +6,7 @@ import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { type GrantTable, leaseMsOf } from "./grant-table.ts";
 import { PAUSE_MS } from "./retry-pause.ts";
+import { SLOW_RESULT_MS, UNRENEWED_LEASES } from "./worker-retries.ts";
 
 /** Minimum milliseconds between two renewals without a change. A response without `renew_after` must not cause a busy loop. */
 const MIN_RENEW_AFTER_MS = 10;
@@ -39,21 +40,23 @@ export class AttachmentRenewer {
   #renewAfterMs: number;
   #timer: Timer | null = null;
   #leader = "";
-  /** The attachment lasts at least until this time. */
-  #expiresAt: number;
+  /** Time at which the last successful renewal was sent, or else the start of the attachment. */
+  #renewedAt: number;
   /** Sequence of the newest request whose response is applied. */
   #applied = 0n;
 
   constructor(private readonly options: AttachmentRenewerOptions) {
     this.#renewAfterMs = options.link.leaseMs / 4;
-    this.#expiresAt = options.clock.now() + options.link.leaseMs;
+    this.#renewedAt = options.clock.now();
     onAbort(options.link.signal, () => this.#timer?.cancel());
   }
 
   /** Address of the leader that the node knows; null if it knows none, or has not responded for a lease. */
   get leader(): string | null {
     const { clock, link } = this.options;
-    return clock.now() < this.#expiresAt && !link.signal.aborted ? this.#leader || null : null;
+    return clock.now() < this.#renewedAt + link.leaseMs && !link.signal.aborted
+      ? this.#leader || null
+      : null;
   }
 
   /** Renews now, or after the request in flight. Calls before that renewal share it. */
@@ -73,9 +76,9 @@ export class AttachmentRenewer {
   async #renew(): Promise<void> {
     const { clock, link, grants, roles, taskFailures, onRenewed } = this.options;
     const { id: attachment, leaseMs, signal, worker } = link;
-    if (worker !== null && clock.now() >= this.#expiresAt)
+    if (worker !== null && clock.now() >= this.#renewedAt + UNRENEWED_LEASES * leaseMs)
       return link.onFailure("renewAttachment", notRenewedError());
-    if (this.#isWaiting) worker?.reconnect();
+    const slow = worker?.afterSilence(SLOW_RESULT_MS, () => worker.reconnect());
     const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();
@@ -90,7 +93,7 @@ export class AttachmentRenewer {
       if (signal.aborted || !grants.apply(sequence, sentAt, response)) return;
       this.#applied = sequence;
       this.#leader = response.leader;
-      this.#expiresAt = sentAt + leaseMs;
+      this.#renewedAt = sentAt;
       this.#renewAfterMs = Math.max(MIN_RENEW_AFTER_MS, leaseMsOf(response.renewAfter));
       if (sequence >= this.#needed) this.#renewIn(sentAt + this.#renewAfterMs - clock.now());
       link.onSuccess("renewAttachment");
@@ -102,6 +105,7 @@ export class AttachmentRenewer {
       if (sequence === this.#sequence && worker?.isSearching("renewAttachment"))
         this.#renewIn(PAUSE_MS.first);
     } finally {
+      slow?.cancel();
       if (sequence === this.#sequence) this.#isWaiting = false;
       if (this.#needed > this.#sequence) this.#renewIn(0);
     }
@@ -110,6 +114,6 @@ export class AttachmentRenewer {
 
 /** A worker's home may be paused, and the other nodes then cannot say that the attachment has ended. */
 function notRenewedError(): HedgerowError {
-  const problem = "no renewal has succeeded for a lease";
+  const problem = "no renewal has succeeded for two leases";
   return new HedgerowError("claim_lost", `${problem}: check the nodes and the network`);
 }

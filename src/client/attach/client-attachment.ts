@@ -16,7 +16,7 @@ import type { OpenDelivery } from "./delivery-runner.ts";
 import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
 import { type HandlerResult, ResultSender } from "./result-sender.ts";
 import { retryPause } from "./retry-pause.ts";
-import { SLOW_OPENING_MS, SLOW_RESULT_MS, WORKER_IDLE_MS } from "./worker-retries.ts";
+import { SLOW_OPENING_MS, SLOW_RESULT_MS, slowMs, WORKER_IDLE_MS } from "./worker-retries.ts";
 
 /** Milliseconds for the last results and `Detach` together. If they fail, the node only waits for the granted time. */
 const DETACH_MS = 2_000;
@@ -167,14 +167,14 @@ export class ClientAttachment {
     const { calls, id: attachment, leaseMs, worker, onSuccess } = this.#link;
     const { signal } = this.#streamEnd;
     const idleMs = worker === null ? leaseMs : WORKER_IDLE_MS;
-    let openingMs = SLOW_OPENING_MS;
+    let unopened = 0;
     this.#isWatching = true;
     for (let sequence = 1n, failures = 0; !signal.aborted; sequence++, failures++) {
       let isOpen = false;
       // A later stream replaces an earlier one at the node, so a worker ends a slow opening instead of waiting beside it.
       using stream = new Operation(runtime.clock, "stream", { signal }, Infinity);
-      const opening =
-        worker && runtime.clock.schedule(openingMs, () => stream.cancel(slowOpeningError()));
+      const openingMs = Math.min(slowMs(SLOW_OPENING_MS, unopened), idleMs);
+      const opening = worker?.afterSilence(openingMs, () => stream.cancel(slowOpeningError()));
       try {
         const request = { attachment, received: this.#received, sequence };
         const call = { idleMs, signal: stream.signal };
@@ -194,7 +194,7 @@ export class ClientAttachment {
         if (!signal.aborted) this.#fail("watchAttachment", error);
       }
       opening?.cancel();
-      openingMs = isOpen ? SLOW_OPENING_MS : Math.min(2 * openingMs, idleMs);
+      unopened = isOpen ? 0 : unopened + 1;
       if (isOpen) onGap();
       if (worker?.isSearching("watchAttachment")) failures = 0;
       await retryPause(runtime, failures, signal);

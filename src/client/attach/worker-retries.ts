@@ -6,8 +6,14 @@ import { mayRepeat } from "../transport/retry-rules.ts";
 export const SLOW_RESULT_MS = 250;
 /** Milliseconds that a worker waits for `Attach`, or for a stream's first response, before it tries another node. */
 export const SLOW_OPENING_MS = 500;
+/** Those two times double after this many attempts. A balancer may choose the paused node several times in a row. */
+const ATTEMPTS_PER_DOUBLING = 3;
 /** Milliseconds without a byte after which a worker's stream is broken. Heartbeats come each second. */
 export const WORKER_IDLE_MS = 2_000;
+/** Number of leases without a renewal after which a worker gives its attachment up. After one, the node may still have it. */
+export const UNRENEWED_LEASES = 2;
+/** A timer that is this many milliseconds late shows that this process is busy. */
+const BUSY_MS = 50;
 /** Milliseconds for which a worker retries a call before it reports the failure. */
 const PATIENCE_MS = 3_000;
 /** Minimum milliseconds between two reconnects after misrouted calls. */
@@ -56,36 +62,55 @@ export class WorkerRetries {
     for (const method of this.#failing.keys()) if (method !== "attach") this.onSuccess(method);
   }
 
+  /** Calls `onSilence` after `ms`. A busy process waits as long again, since it may only not have read the response. */
+  afterSilence(ms: number, onSilence: () => void): Pick<Timer, "cancel"> {
+    const { clock } = this;
+    const wait = (): Timer => {
+      const lateAt = clock.now() + ms + BUSY_MS;
+      return clock.schedule(ms, () => {
+        if (clock.now() > lateAt) timer = wait();
+        else onSilence();
+      });
+    };
+    let timer = wait();
+    return { cancel: () => timer.cancel() };
+  }
+
   /**
-   * Calls `send`, and again on a new connection after `delayMs`, then after twice as long each time. Ends like the
+   * Calls `send`, and again on a new connection after each `slowMs(delayMs, …)`. Ends like the
    * first call that ends. The others go on, and `onUnused` gets their responses.
    */
   race<T>(delayMs: number, send: () => Promise<T>, onUnused?: (response: T) => void): Promise<T> {
     return new Promise((resolve, reject) => {
-      let timer: Timer;
+      let timer: Pick<Timer, "cancel">;
       let hasEnded = false;
       const end = <V>(settle: (value: V) => void, value: V) => {
         hasEnded = true;
         timer.cancel();
         settle(value);
       };
-      const attempt = (waitMs: number) => {
-        timer = this.clock.schedule(waitMs, () => {
+      const attempt = (earlier: number) => {
+        timer = this.afterSilence(slowMs(delayMs, earlier), () => {
           this.reconnect();
-          attempt(2 * waitMs);
+          attempt(earlier + 1);
         });
         send().then(
           (response) => (hasEnded ? onUnused?.(response) : end(resolve, response)),
           (error: unknown) => end(reject, error),
         );
       };
-      attempt(delayMs);
+      attempt(0);
     });
   }
 
   #isRecent(since: number): boolean {
     return this.clock.now() - since < PATIENCE_MS;
   }
+}
+
+/** Milliseconds after which an attempt counts as slow, if `earlier` ones were. They grow, since all nodes may be slow. */
+export function slowMs(firstMs: number, earlier: number): number {
+  return firstMs * 2 ** Math.floor(earlier / ATTEMPTS_PER_DOUBLING);
 }
 
 /** Whether a worker's call has reached a node without `--workers`. */

@@ -163,12 +163,12 @@ const REFUSALS: Case[] = [
 
 const SLOW_NODES: Case[] = [
   {
-    name: "a slow result is sent again beside its request, after 250 ms and then twice as long",
+    name: "a slow result is sent again beside its request, after 250 ms, which double after three attempts",
     steps: [
       working(),
       deliver(step("add")),
       { ...FINISH, respond: "nothing" },
-      { ...FINISH, afterMs: 250, respond: "nothing" },
+      times(3, { ...FINISH, afterMs: 250, respond: "nothing" }),
       { ...finished({ failure: null }), afterMs: 500 },
       { passMs: 15_000 },
       NO_WARNING,
@@ -186,19 +186,18 @@ const SLOW_NODES: Case[] = [
     ],
   },
   {
-    name: "a silent stream is replaced after 2 s, and one that does not open after half a second and then twice as long",
+    name: "a silent stream is replaced after 2 s, and one that does not open after 500 ms, which double after three attempts",
     steps: [
       working(),
       [deliver(step("add")), finished({ failure: null })],
       { respondTo: "stream", respond: { message: {}, next: "nothing" } },
       { aborts: "stream", afterMs: 2_000 },
-      { ...WATCH, with: { received: "1" }, as: "second", respond: "nothing" },
-      { aborts: "second", afterMs: 500 },
-      { ...WATCH, with: { received: "1" }, as: "third", respond: "nothing" },
-      { aborts: "third", afterMs: 1_000 },
+      ...[500, 500, 500, 1_000].map((afterMs): Step[] => [
+        { ...WATCH, with: { received: "1" }, as: "slow", respond: "nothing" },
+        { aborts: "slow", afterMs },
+      ]),
       { ...WATCH, as: "stream", respond: OPEN },
       [deliver(step("add"), 2), finished({ failure: null }, 2)],
-      NO_WARNING,
     ],
   },
   {
@@ -206,12 +205,12 @@ const SLOW_NODES: Case[] = [
     steps: [working(), { ...RENEWAL, respond: "nothing" }, { passMs: 15_000 }, NO_WARNING],
   },
   {
-    name: "after a lease without a renewal, a worker attaches again, although no node has said claim_lost",
+    name: "after two leases without a renewal, a worker attaches again, although no node has said claim_lost",
     steps: [
       working(),
       { ...RENEWAL, respond: GRANT },
       { whenever: "RenewAttachment", respond: "nothing" },
-      { request: "Attach", afterMs: { min: 12_000, max: 13_100 }, respond: "nothing" },
+      { request: "Attach", afterMs: { min: 24_000, max: 25_100 }, respond: "nothing" },
     ],
   },
   {

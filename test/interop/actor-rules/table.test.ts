@@ -43,11 +43,14 @@ describe.each(Object.entries(RUNNERS))("offline in %s", (_, prepare) => {
   });
 });
 
-describe("on a node", () => {
+describe.each([
+  ["on a node", false],
+  ["in a worker", true],
+])("%s", (_, workers) => {
   let node: StartedNode;
   let referee: Awaited<ReturnType<typeof startReferee>>;
   beforeAll(async () => {
-    node = await startNodeFromSource();
+    node = await startNodeFromSource(workers);
     referee = await startReferee(node);
   }, TIMEOUT_MS);
   afterAll(() => referee.close().finally(node.stop), TIMEOUT_MS);
@@ -63,7 +66,7 @@ describe("on a node", () => {
   });
 });
 
-async function startNodeFromSource(): Promise<StartedNode> {
+async function startNodeFromSource(workers: boolean): Promise<StartedNode> {
   const folder = await testFolder();
   const command = join(folder, "hedgerow");
   await writeFile(command, `#!/bin/sh\nexec ${PROGRAM.map(Bun.$.escape).join(" ")} "$@"\n`, {
@@ -72,7 +75,7 @@ async function startNodeFromSource(): Promise<StartedNode> {
   const { HEDGEROW_BINARY: before = "" } = process.env;
   process.env.HEDGEROW_BINARY = command;
   try {
-    return await startNode({ flags: ["--lease=60s", "--log-level=error"] });
+    return await startNode({ workers, flags: ["--lease=60s", "--log-level=error"] });
   } finally {
     if (before === "") delete process.env.HEDGEROW_BINARY;
     else process.env.HEDGEROW_BINARY = before;

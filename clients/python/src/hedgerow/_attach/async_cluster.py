@@ -204,7 +204,8 @@ class AsyncAttachedCluster(AsyncCluster):
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys. A worker
+        raises `not_supported`, except during a step of the key.
 
         Example:
             if owned := node.owned("document-1"):

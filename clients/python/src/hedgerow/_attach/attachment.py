@@ -19,7 +19,15 @@ from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
 from .socket_shortcut import SocketShortcut
-from .worker_retries import SLOW_OPENING, SLOW_RESULT, WORKER_IDLE_TIMEOUT, AttachmentCall, WorkerRetries
+from .worker_retries import (
+    SLOW_OPENING,
+    SLOW_RESULT,
+    UNRENEWED_LEASES,
+    WORKER_IDLE_TIMEOUT,
+    AttachmentCall,
+    WorkerRetries,
+    slow_time,
+)
 
 ENDING_CODES = ("claim_lost", "wrong_node")
 """The node no longer knows the attachment, or another node has responded. A worker only retries the latter."""
@@ -129,9 +137,9 @@ class Attachment:
     async def _keep_renewing(self) -> None:
         """Starts a renewal when one is due. A slow renewal delays the next by at most a quarter of the interval."""
         while True:
-            if self.node.is_worker and now() >= self._renewed_at + self.lease:
+            if self.node.is_worker and now() >= self._renewed_at + UNRENEWED_LEASES * self.lease:
                 # The home may be paused, and the other nodes then cannot say that the attachment has ended.
-                problem = "no renewal has succeeded for a lease: check the nodes and the network"
+                problem = "no renewal has succeeded for two leases: check the nodes and the network"
                 return self._on_error("renew", HedgerowError("claim_lost", problem))
             if self.node.is_worker and self._sequence > self.grants.applied:
                 self._connection.reconnect()
@@ -179,11 +187,11 @@ class Attachment:
 
     async def _keep_watching(self) -> None:
         await self._renewed.wait()  # the node must know the roles
-        failures, opening_time = 0, SLOW_OPENING
+        failures = unopened = 0
         while True:
             heard_at = now()
             try:
-                async with aclosing(self._watch(opening_time)) as stream:
+                async with aclosing(self._watch(unopened)) as stream:
                     async for response in stream:
                         heard_at = now()
                         if response.members:
@@ -200,18 +208,19 @@ class Attachment:
                 cause = self._blocked_error(error, heard_at, "the stream has ended") if is_cut else error
                 self._on_error("watch", cause)
             finally:
-                opening_time = min(2 * opening_time, WORKER_IDLE_TIMEOUT)
+                unopened += 1
                 if self.is_stream_open:
-                    self.is_stream_open, opening_time = False, SLOW_OPENING
+                    self.is_stream_open, unopened = False, 0
                     self._listener.on_gap()
             if self._retries.is_searching("watch"):
                 failures = 0
             await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
             failures += 1
 
-    async def _watch(self, opening_time: float) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
-        """Yields the responses of one stream. Raises when the stream ends."""
+    async def _watch(self, unopened: int) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
+        """Yields the responses of one stream. Raises when it ends. `unopened` counts the failed openings before it."""
         # A later stream replaces an earlier one, so a worker ends a slow opening instead of waiting beside it.
+        opening_time = min(slow_time(SLOW_OPENING, unopened), WORKER_IDLE_TIMEOUT)
         first, idle = (opening_time, WORKER_IDLE_TIMEOUT) if self.node.is_worker else (self.lease, self.lease)
         async with aclosing(self._shortcut.watch(self._next_watch_request(), first, idle)) as stream:
             async for response in stream:

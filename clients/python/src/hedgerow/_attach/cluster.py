@@ -67,6 +67,9 @@ def attach(
 ) -> "AttachedCluster":
     """Attaches this process to a node with `--attach`, and returns a client that leads and owns keys in its place.
 
+    At nodes with `--workers` the process is a worker, which runs only `actors` and `key_states`. Other handlers, and
+    the tasks and observers of the leadership and of keys, then raise `not_supported`.
+
     A handler gets the message and its context, whose `node` is this client. It returns the reply, and should return
     when `lost` is set. The options from `token` on are those of `connect`. In a server that forks, call `attach` in
     each worker, after the fork.
@@ -76,7 +79,8 @@ def attach(
             node.wait_closed()
 
     Args:
-        address: URL of the HTTP listener of the one node beside this process.
+        address: URL of the HTTP listener of the one node beside this process, or of a load balancer before nodes with
+            `--workers`.
         on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
@@ -229,7 +233,8 @@ class AttachedCluster(Cluster):
     def owned(self, key: str) -> Owned[threading.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys. A worker
+        raises `not_supported`, except during a step of the key.
 
         Example:
             if owned := node.owned("document-1"):

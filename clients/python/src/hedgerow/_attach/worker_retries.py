@@ -1,13 +1,13 @@
 """Gets a worker's calls past the nodes behind its balancer that are paused, are stopping, or lack `--workers`."""
 
 import asyncio
+import itertools
 from collections.abc import Awaitable, Callable
-from functools import partial
 from typing import Literal, NamedTuple
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
-from .._runtime.timers import Timer
+from .._runtime.timers import wait_all
 from .._transport.calls import Calls
 from .._transport.retry_rules import is_transient
 from .._transport.service import Response
@@ -16,8 +16,14 @@ SLOW_RESULT = 0.25
 """Seconds after which a worker sends its results or Detach again, beside the slow request. The keys wait meanwhile."""
 SLOW_OPENING = 0.5
 """Seconds that a worker waits for Attach, or for a stream's first response, before it tries another node."""
+_ATTEMPTS_PER_DOUBLING = 3
+"""Those two times double after so many attempts. A balancer may choose the paused node several times in a row."""
 WORKER_IDLE_TIMEOUT = 2
 """Seconds without a message after which a worker's stream is broken. Heartbeats come each second."""
+UNRENEWED_LEASES = 2
+"""A worker gives its attachment up after so many leases without a renewal. After one, the node may still have it."""
+_BUSY = 0.05
+"""A timer that is so many seconds late shows that this process is busy. It may only not have read the response."""
 _PATIENCE = 3
 """Seconds for which a worker retries a call before it reports the failure."""
 _MISROUTED_RECONNECT_INTERVAL = 0.1
@@ -74,12 +80,11 @@ class WorkerRetries:
         send: Callable[[], Awaitable[Response]],
         on_unused: Callable[[Response], Awaitable[None]] | None = None,
     ) -> Response:
-        """Calls `send`, and again on a new connection after `delay`, then after twice as long each time.
+        """Calls `send`, and again on a new connection after each `slow_time` that begins with `delay`.
 
         Ends like the first call that ends. The others go on, and `on_unused` gets their responses.
         """
         outcome: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
-        timers: list[Timer] = []
 
         async def attempt() -> None:
             try:
@@ -93,20 +98,30 @@ class WorkerRetries:
             elif on_unused is not None:
                 await on_unused(response)
 
-        def start(wait: float) -> None:
-            timers.append(Timer(wait, partial(start_again, 2 * wait)))
-            self._calls.start_task(attempt())
-
-        def start_again(wait: float) -> None:
-            if not outcome.done():
-                self._calls.connection.reconnect()
-                start(wait)
-
-        start(delay)
         try:
-            return await outcome
+            for earlier in itertools.count():
+                self._calls.start_task(attempt())
+                if await _is_done_in_time(outcome, slow_time(delay, earlier)):
+                    break
+                self._calls.connection.reconnect()
+            return outcome.result()
         finally:
-            timers.pop().cancel()
+            if not outcome.cancel():
+                outcome.exception()  # a canceled caller has not read it
+
+
+async def _is_done_in_time(outcome: asyncio.Future[Response], seconds: float) -> bool:
+    """A busy process waits as long again."""
+    while True:
+        late_at = now() + seconds + _BUSY
+        await wait_all([outcome], seconds)
+        if outcome.done() or now() <= late_at:
+            return outcome.done()
+
+
+def slow_time(first: float, earlier: int) -> float:
+    """Seconds after which an attempt counts as slow, if `earlier` ones were. They grow, since all nodes may be slow."""
+    return first * (1 << min(earlier // _ATTEMPTS_PER_DOUBLING, 16))
 
 
 def is_misrouted(error: HedgerowError) -> bool:

@@ -1,7 +1,9 @@
 // The Django app on the oldest supported Django. ../frameworks/django.test.ts has the servers, the newest Django and the loads.
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
+import { ROOT } from "../manual.ts";
 import { installedPython } from "../test-program.ts";
 import { APP_TESTS, addAppTests } from "./app-tests.ts";
 import { commandOf, outputOf, PAGE, Shop, stop, untilPrinted, untilShowing } from "./shop.ts";
@@ -28,6 +30,11 @@ class Bell:
         step.set_alarm(0)
     def on_alarm(self, step: hedgerow.Step) -> None:
         print("the bell rings")
+
+from hedgerow.django import while_locked
+@while_locked("mailer")
+def send_mail(held: hedgerow.Held) -> None:
+    print("the mailer has", Order.objects.count(), "order")
 `;
 
 shopTest(`${PAGE}, "shop": its tests and those of the helpers reach no cluster`, async (shop) => {
@@ -60,13 +67,16 @@ shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`,
     "from hedgerow.django import *; from shop.jobs import Bell; queue_call(Bell, 1, Bell.start)",
   );
   await untilPrinted(dev, "the bell rings");
+  await untilPrinted(dev, "the mailer has 2 order");
 
-  dev.child.kill("SIGTERM");
+  process.kill(-dev.child.pid, "SIGINT"); // Ctrl-C
   expect(await dev.ended()).toBe(0); // the node has the same stderr, so it has ended too
+  expect(dev.stderr).toEndWith("SyntaxError: invalid syntax\n");
 });
 
 shopTest(`${PAGE}, "mysite": on SQLite dev runs, and a queued call names the fix`, async (shop) => {
   await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");
+  await shop.run("python manage.py migrate");
   await shop.append("shop/jobs.py", NEW_ACTOR);
   const dev = shop.start(commandOf("develop"));
   await untilPrinted(dev, "The worker runs");
@@ -97,4 +107,11 @@ shopTest("dev refuses another machine's cluster, and a wrong setting is named", 
   expect(await shop.run(commandOf("develop"), 1)).toMatch(/^CommandError.*unset HEDGEROW_SERVER/);
   await shop.append("mysite/settings.py", 'HEDGEROW = {"THREAD": 4}');
   expect(await shop.run("python manage.py check", 1)).toContain("has no key 'THREAD': use SERVER");
+});
+
+test("the shop's manifest runs the guide's command in its workers", async () => {
+  const manifest = await Bun.file(join(ROOT, "examples/django/deployment.yaml")).text();
+  const [worker] = Bun.YAML.parse(manifest) as unknown[];
+  const command = commandOf("worker").split(" ");
+  expect(worker).toMatchObject({ spec: { template: { spec: { containers: [{ command }] } } } });
 });

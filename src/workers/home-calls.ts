@@ -7,13 +7,18 @@ import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
-import type { WorkerDirectory } from "./worker-directory.ts";
+import type { ReachedNode, WorkerDirectory } from "./worker-directory.ts";
 import type { WorkerHome } from "./worker-home.ts";
 
 const { runStep, cancelStep } = WorkerService.method;
 
-/** Milliseconds between two cancellations of a step whose home has not confirmed the first. */
+/** Milliseconds until an unconfirmed cancellation is sent again. The pause doubles up to `CANCEL_PAUSE_SHARE` of a lease. */
 const CANCEL_AGAIN_MS = 100;
+const CANCEL_PAUSE_SHARE = 0.25;
+/** Share of the lease after which a canceled step is given up, if its home says all that time that it does not have it. */
+const UNKNOWN_SHARE = 0.5;
+/** Leases after a home's last response within which its grants have ended. It may have renewed them a little later. */
+const LOST_HOME_LEASES = 1.1;
 
 interface HomeCallsOptions {
   readonly clock: Clock;
@@ -22,6 +27,16 @@ interface HomeCallsOptions {
   readonly leaseMs: number;
   readonly directory: WorkerDirectory;
   readonly home: WorkerHome;
+}
+
+/** A step at another node. */
+interface SentStep {
+  readonly home: string;
+  readonly run: string;
+  readonly node: ReachedNode;
+  /** Aborts the call that awaits the result. */
+  readonly call: AbortController;
+  phase: "running" | "canceled" | "ended";
 }
 
 /** An owner's calls to the homes of workers. */
@@ -33,46 +48,78 @@ export class HomeCalls {
    * long. Returns null if the home has certainly not got the step.
    */
   async run(home: string, call: StepCall, signal: AbortSignal): Promise<StepResult | null> {
-    const { self, clock } = this.options;
+    const { self } = this.options;
     const result =
       home === self
         ? await this.options.home.run(call, signal)
         : await this.#runRemote(home, call, signal);
-    if (result?.mayRunMs) await sleep(clock, result.mayRunMs);
+    if (result?.mayRunMs) await this.awaitSignal(result.mayRunMs);
     return result;
   }
 
-  /** Sends the cancellation until the home has the step. Aborting the call itself would lose the step's result. */
-  async cancel(home: string, run: string, hasEnded: () => boolean): Promise<void> {
+  /** Keeps the key's turn while a handler without a result may still lack its signal. */
+  awaitSignal(mayRunMs: number): Promise<void> {
+    return sleep(this.options.clock, mayRunMs);
+  }
+
+  /**
+   * Cancels a step, and asks for it until its end. Aborting the call itself would lose the step's result. But a silent
+   * connection may have lost the request or the response, and the key must not wait for those.
+   */
+  async cancel(step: SentStep): Promise<void> {
     const { peers, clock, leaseMs } = this.options;
-    while (!hasEnded()) {
+    const { home, run, node, call } = step;
+    const maxPauseMs = CANCEL_PAUSE_SHARE * leaseMs;
+    if (step.phase !== "running") return;
+    step.phase = "canceled";
+    let unknownSince = Infinity;
+    // A home that is out of reach cancels the steps by itself.
+    for (let pauseMs = CANCEL_AGAIN_MS; step.phase === "canceled" && !node.lost.aborted;) {
       const response = await peers
-        .unary(home, cancelStep, { run }, { timeoutMs: leaseMs / 10 })
+        .unary(home, cancelStep, { run }, { timeoutMs: maxPauseMs })
         .catch(() => null);
-      if (response?.isKnown) return;
-      await sleep(clock, CANCEL_AGAIN_MS);
+      if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, maxPauseMs];
+      else if (response !== null) {
+        unknownSince = Math.min(unknownSince, clock.now());
+        if (clock.now() - unknownSince >= UNKNOWN_SHARE * leaseMs) return call.abort();
+      }
+      await sleep(clock, pauseMs);
+      pauseMs = Math.min(2 * pauseMs, maxPauseMs);
     }
   }
 
-  async #runRemote(home: string, call: StepCall, signal: AbortSignal): Promise<StepResult | null> {
+  async #runRemote(
+    home: string,
+    request: StepCall,
+    signal: AbortSignal,
+  ): Promise<StepResult | null> {
     const { peers, clock, leaseMs, directory } = this.options;
     const node = directory.reached(home);
     if (node === undefined) return null;
-    let hasEnded = false;
-    const unfollow = onAbort(signal, () => void this.cancel(home, call.run, () => hasEnded));
+    const call = new AbortController();
+    const step: SentStep = { home, run: request.run, node, call, phase: "running" };
+    const unfollowSignal = onAbort(signal, () => void this.cancel(step));
+    const unfollowNode = onAbort(node.lost, () => call.abort());
     try {
-      const options = { timeoutMs: MAX_TIMEOUT_MS, signal: node.lost };
-      return await peers.unary(home, runStep, call, options);
+      const options = { timeoutMs: MAX_TIMEOUT_MS, signal: call.signal };
+      return await peers.unary(home, runStep, request, options);
     } catch (error) {
       const isRefusal = HedgerowError.is(error, "unavailable", "overloaded", "wrong_cluster");
       if (isRefusal || isUnknownMethod(error)) return null;
       if (HedgerowError.is(error, "too_large")) throw error;
-      // The handler may run on until its worker's grant is over, or its home has canceled it.
-      const mayRunMs = Math.max(0, node.respondedAt + leaseMs - clock.now());
-      return { end: RunStepEnd.INTERRUPTED, mayRunMs };
+      const isGivenUp = call.signal.aborted && !node.lost.aborted;
+      if (!isGivenUp) {
+        // The handler may run on until its worker's grant is over, or its home has canceled it.
+        void this.cancel(step);
+        await this.awaitSignal(
+          Math.max(0, node.respondedAt + LOST_HOME_LEASES * leaseMs - clock.now()),
+        );
+      }
+      return { end: RunStepEnd.INTERRUPTED };
     } finally {
-      hasEnded = true;
-      unfollow();
+      step.phase = "ended";
+      unfollowSignal();
+      unfollowNode();
     }
   }
 }

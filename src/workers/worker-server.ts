@@ -141,8 +141,9 @@ export class WorkerServer extends AttachServer {
     attachment.renew(request.sequence, { ...attachment.roles, owns: request.roles?.owns === true });
     if (request.taskFailures !== undefined)
       attachment.countTaskFailures(request.taskFailures, this.taskFailures);
-    // This node may own the key of a running step, so no grant outlasts its session.
-    const { sessionHeldForMs } = this.node.owners.shardHolder;
+    // This node may own the key of a running step, so no grant outlasts its session. Without a session it owns no key,
+    // as late in a stop, and the steps of other owners must go on.
+    const sessionHeldForMs = this.node.owners.shardHolder.sessionHeldForMs || Infinity;
     const forMs = Math.floor(Math.min(MIN_CLOCK_RATE * attachment.leaseMs, sessionHeldForMs));
     const shardTokens = worker.renew(request, forMs);
     if (worker.takesSteps !== takesSteps) this.directory.publishSoon();

@@ -25,6 +25,11 @@ export const WORKER_STREAM: StreamKind<typeof ForwardWorkerStreamSchema> = {
 };
 /** Maximum bytes of a response in one message of that stream. A further first byte says whether more parts follow. */
 const PART_BYTES = 1024 * 1024;
+/**
+ * A node that does not reach a home may be cut off itself, so it must not end the attachments of healthy workers. It does so
+ * only at this many renewals in a row without success at any node, which take about as long as the worker's grant.
+ */
+const MAX_FAILED_RENEWALS = 12n;
 
 interface HomeForwarderOptions {
   readonly peers: Peers;
@@ -51,7 +56,9 @@ export class HomeForwarder {
     { timeoutMs, signal }: CallOptions,
   ): Promise<ForwardWorkerCallResponse> {
     const { peers } = this.options;
-    this.#checkHome(home);
+    const { sequence = 0n, applied = 0n } = request.renewal ?? {};
+    if (!this.#mayReach(home))
+      throw sequence - applied >= MAX_FAILED_RENEWALS ? homeLostError() : unreachedError(home);
     try {
       const { forwardWorkerCall } = WorkerService.method;
       return await peers.unary(home, forwardWorkerCall, request, { timeoutMs, signal });
@@ -67,7 +74,7 @@ export class HomeForwarder {
     scope: WorkerScope | undefined,
   ): AsyncGenerator<OutboxResponse> {
     const { peers, leaseMs } = this.options;
-    this.#checkHome(home);
+    if (!this.#mayReach(home)) throw unreachedError(home);
     try {
       const options = { signal, timeoutMs: leaseMs / 2 };
       yield* decodeResponses(
@@ -79,11 +86,11 @@ export class HomeForwarder {
   }
 
   /** The id comes from a client, which must not make this node call an address that is no member's. */
-  #checkHome(home: string): void {
+  #mayReach(home: string): boolean {
     const { directory, members } = this.options;
-    if (directory.reached(home) !== undefined) return;
+    if (directory.reached(home) !== undefined) return true;
     const isMember = members().some(({ address }) => address === home);
-    if (!isMember || directory.unreachedHomes.includes(home)) throw homeLostError();
+    return isMember && !directory.unreachedHomes.includes(home);
   }
 
   #errorOf(home: string, error: unknown): unknown {
@@ -94,6 +101,11 @@ export class HomeForwarder {
     const problem = `the worker's node ${home} did not respond (${error.code})`;
     return new HedgerowError("unavailable", `${problem}: try again`, { cause: error });
   }
+}
+
+function unreachedError(home: string): HedgerowError {
+  const problem = `this node does not reach the worker's node ${home}`;
+  return new HedgerowError("unavailable", `${problem}: try again, perhaps at another node`);
 }
 
 export function homeLostError(): HedgerowError {

@@ -15,6 +15,8 @@ import { WorkerSlots } from "./worker-slots.ts";
 export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
 /** Maximum milliseconds for which the failure of an interrupted handler waits for the renewal that shows the cause. */
 const INTERRUPTED_MS = 1_000;
+/** Share of the lease after which a worker without a stream loses its grant, since no cancellation reaches its steps. */
+const NO_STREAM_SHARE = 0.4;
 
 interface WorkerOptions {
   readonly clock: Clock;
@@ -61,7 +63,10 @@ export class Worker {
 
   /** Applies a renewal. The home can grant up to `forMs` milliseconds. Returns the tokens of the response, by shard. */
   renew(request: RenewAttachmentRequest, forMs: number): Readonly<Record<number, string>> {
-    const isWanted = this.phase !== "withdrawn" && this.attachment.roles.owns;
+    const { outbox, roles, leaseMs } = this.attachment;
+    const closedMs = this.options.clock.now() - (outbox.streamClosedAt ?? Infinity);
+    const hasLostStream = closedMs > NO_STREAM_SHARE * leaseMs;
+    const isWanted = this.phase !== "withdrawn" && roles.owns && !hasLostStream;
     const tokens = this.grant.renew(request, isWanted ? forMs : 0);
     this.#changed.wakeAll();
     return tokens;

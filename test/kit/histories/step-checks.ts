@@ -73,6 +73,8 @@ class KeyChecker {
   readonly #messages: ReadonlyMap<string | undefined, StepMessage>;
   /** The stored alarm that the commits so far have left. */
   #alarmRow: KeyCommit["alarm"] = null;
+  /** The times of the retries that attempts have stored. */
+  readonly #retryTimes = new Set<number | undefined>();
 
   constructor(
     private readonly key: string,
@@ -103,6 +105,8 @@ class KeyChecker {
   #replay(commit: KeyCommit): void {
     const { writer } = commit;
     if (commit.alarm !== undefined) this.#alarmRow = commit.alarm;
+    const { at, attempts } = commit.alarm ?? {};
+    if (at !== undefined && attempts !== undefined) this.#retryTimes.add(at);
     if (writer === undefined) this.#checkAlarmAlone(commit);
     else if (writer !== "" && this.#versions.some((version) => version.writer === writer))
       this.#report("wrong version", `the state of ${writer} has two versions`);
@@ -180,8 +184,10 @@ class KeyChecker {
   /** Without its state an alarm only counts an attempt, takes one back, or is dropped after a direct deletion. */
   #checkAlarmAlone({ alarm, at }: KeyCommit): void {
     const expected = this.#newest.alarm;
+    // If an outage has excused the attempt before, taking one back leaves the time of that attempt's retry.
+    const isTakenBack = alarm?.at === expected?.storedAt || this.#retryTimes.has(alarm?.at);
     const isAllowed = alarm
-      ? expected !== null && (alarm.attempts !== undefined || alarm.at === expected.storedAt)
+      ? expected !== null && (alarm.attempts !== undefined || isTakenBack)
       : expected === null || expected.mayBeDropped;
     if (!isAllowed)
       this.#report("not together", `no step has made the alarm ${JSON.stringify(alarm)} at ${at}`);

@@ -26,6 +26,10 @@ export const FAILED_SEEDS = {
   topicHandOvers: [],
   topicRestarts: [],
   topics: [],
+  workerLedgers: [],
+  workerRollouts: [],
+  workerSteps: [],
+  workerTroubles: [],
 } satisfies Record<string, number[]>;
 
 /** By file of test/fuzz. */

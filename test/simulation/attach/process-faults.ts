@@ -9,23 +9,28 @@ import type { Services } from "./services.ts";
 const MAX_NODES = 5;
 const MAX_PROCESSES_OF_A_NODE = 3;
 
-interface Target {
+/** The target of the faults that fit any process. */
+export interface AnyTarget {
   readonly cluster: SimulatedCluster;
-  readonly services: Services;
   readonly prng: Prng;
-  /** A process that is not paused; an active one more often than a standby. */
-  readonly victim: ServiceProcess;
+  readonly victim: Pick<ServiceProcess, "link" | "machine">;
   /** Milliseconds until the fault ends. */
   readonly lastsMs: number;
 }
 
+interface Target extends AnyTarget {
+  readonly services: Services;
+  /** A process that is not paused; an active one more often than a standby. */
+  readonly victim: ServiceProcess;
+}
+
 /** Starts a fault. Returns a function that ends it, or null if the fault is impossible now. */
-type Fault = (target: Target) => (() => void) | null;
+export type Fault<Of = Target> = (target: Of) => (() => void) | null;
 
 const NOTHING = () => {};
 
 /** A fault of one or both directions of the victim's link. */
-function linkFault(choose: (prng: Prng) => Partial<LinkFaults>): Fault {
+function linkFault(choose: (prng: Prng) => Partial<LinkFaults>): Fault<AnyTarget> {
   return ({ victim: { link }, prng }) => {
     const ways = prng.pick([["requests"], ["responses"], ["requests", "responses"]] as const);
     for (const way of ways) link[way] = { ...NO_LINK_FAULTS, ...choose(prng) };
@@ -35,16 +40,7 @@ function linkFault(choose: (prng: Prng) => Partial<LinkFaults>): Fault {
   };
 }
 
-const FAULTS: Readonly<Record<string, Fault>> = {
-  "process crash"({ services, victim }) {
-    victim.crash();
-    return () => services.start(victim.node);
-  },
-  "process close"({ services, victim }) {
-    if (!victim.isRunning) return null;
-    victim.close();
-    return () => services.start(victim.node);
-  },
+export const PAUSES: Readonly<Record<string, Fault<AnyTarget>>> = {
   "process pause"({ victim: { machine } }) {
     machine.pause();
     return () => machine.resume();
@@ -57,19 +53,9 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       machine.resume();
     };
   },
-  "further process"({ services, victim: { node } }) {
-    const beside = services.processes.filter((process) => process.node === node);
-    if (beside.length >= MAX_PROCESSES_OF_A_NODE) return null;
-    services.start(node);
-    return NOTHING;
-  },
-  "dropped roles"({ services, prng }) {
-    const idle = services.processes.filter((process) => !process.hasHandlers && process.isRunning);
-    if (idle.length === 0) return null;
-    const process = prng.pick(idle);
-    process.machine.arrive(() => process.dropRoles());
-    return () => process.machine.arrive(() => process.offerRoles());
-  },
+};
+
+export const LINK_FAULTS: Readonly<Record<string, Fault<AnyTarget>>> = {
   "slow link": linkFault((prng) => ({ maxDelayMs: prng.pick([50, 400, 1_000, 4_000]) })),
   "lossy link": linkFault((prng) => ({ loss: prng.between(0, 0.7), maxDelayMs: 200 })),
   "cut link": linkFault(() => ({ loss: 1 })),
@@ -93,6 +79,33 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     victim.link.breakStream();
     return NOTHING;
   },
+};
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  "process crash"({ services, victim }) {
+    victim.crash();
+    return () => services.start(victim.node);
+  },
+  "process close"({ services, victim }) {
+    if (!victim.isRunning) return null;
+    victim.close();
+    return () => services.start(victim.node);
+  },
+  ...PAUSES,
+  "further process"({ services, victim: { node } }) {
+    const beside = services.processes.filter((process) => process.node === node);
+    if (beside.length >= MAX_PROCESSES_OF_A_NODE) return null;
+    services.start(node);
+    return NOTHING;
+  },
+  "dropped roles"({ services, prng }) {
+    const idle = services.processes.filter((process) => !process.hasHandlers && process.isRunning);
+    if (idle.length === 0) return null;
+    const process = prng.pick(idle);
+    process.machine.arrive(() => process.dropRoles());
+    return () => process.machine.arrive(() => process.offerRoles());
+  },
+  ...LINK_FAULTS,
   "step-down"({ cluster: { nodes }, prng }) {
     const node = prng.pick(nodes);
     if (!isUp(node) || !node.core.running) return null;

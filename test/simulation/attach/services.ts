@@ -1,13 +1,11 @@
-import { HedgerowError } from "../../../src/errors.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "../world/cluster.ts";
 import { FencedCounters, type Host } from "./fenced-counters.ts";
 import { GrantChecker, type Grantee } from "./grant-checker.ts";
 import { MessageWorkload } from "./message-workload.ts";
+import { restartFailedNodes } from "./restart-failed-nodes.ts";
 import { ServiceProcess, type StepsOf } from "./service-process.ts";
-
-const RESTART_NODES_EVERY_MS = 500;
 
 /** The service on all nodes: in attached processes, and inside the nodes that run without `--attach`. */
 export class Services {
@@ -27,7 +25,7 @@ export class Services {
   ) {
     this.messages = new MessageWorkload(cluster, this.counters);
     this.grants = new GrantChecker(cluster.scheduler);
-    this.#restartFailedNodes();
+    restartFailedNodes(cluster);
   }
 
   /** The live processes. */
@@ -97,15 +95,5 @@ export class Services {
     };
     this.#embedded.set(core, service);
     return service;
-  }
-
-  /** A node with shards ends if the store does not respond at its start. Restarts such nodes, as Kubernetes does. */
-  #restartFailedNodes(): void {
-    const { cluster } = this;
-    for (const node of cluster.nodes) {
-      const hasFailed = HedgerowError.is(node.startError, "timeout", "unavailable");
-      if (hasFailed && !node.machine.alive) cluster.restart(node);
-    }
-    cluster.scheduler.after(RESTART_NODES_EVERY_MS, () => this.#restartFailedNodes());
   }
 }

@@ -3,13 +3,12 @@ import { textOf } from "../../../src/portable/message-data.ts";
 import type { Alarms } from "../../../src/states/alarms/alarms.ts";
 import type { ListedAlarm } from "../../../src/states/alarms/listed-alarm.ts";
 import { SHARDS } from "../attach/grant-checker.ts";
-import { injectProcessFaults } from "../attach/process-faults.ts";
 import { RECOVERY_MS } from "../attach/progress-checker.ts";
-import { Services } from "../attach/services.ts";
 import { Story } from "../scenarios/world.ts";
 import { isUp, type SimulatedNode } from "../world/cluster.ts";
 import { injectFaults } from "../world/faults.ts";
 import { Tempo } from "../world/tempo.ts";
+import { besideNodes, type Deployment, ON_WORKERS, type Service } from "./deployment.ts";
 import { injectOwnerFaults } from "./faults.ts";
 import { KEYS, PREFIX } from "./handlers.ts";
 import { DOOMED_NAME, type Ledger, type LedgerCall, ledgerRunner, NAMES } from "./ledger-actor.ts";
@@ -46,8 +45,22 @@ export function runLedgerSeed(
   faultsMs = 20_000,
   callers: "calls" | "calls and operators" = "calls",
 ): LedgerRun {
-  const story = new LedgerStory(seed);
-  const { cluster, services, calls } = story;
+  return runLedgers(new LedgerStory(seed, besideNodes(seed % 2 === 0)), seed, faultsMs, callers);
+}
+
+/** Like `runLedgerSeed`, but workers run the handlers. Operators take part in even seeds. */
+export function runLedgerSeedOnWorkers(seed: number, faultsMs = 20_000): LedgerRun {
+  const callers = seed % 2 === 0 ? "calls and operators" : "calls";
+  return runLedgers(new LedgerStory(seed, ON_WORKERS), seed, faultsMs, callers);
+}
+
+function runLedgers(
+  story: LedgerStory,
+  seed: number,
+  faultsMs: number,
+  callers: "calls" | "calls and operators",
+): LedgerRun {
+  const { cluster, service, calls } = story;
   const untilMs = story.now + faultsMs;
   void story.sendToEach(DOOMED_NAME, 1);
   story.sendUntil(untilMs);
@@ -56,12 +69,12 @@ export function runLedgerSeed(
   const tempo = new Tempo(cluster.scheduler, cluster.prng.fork(), 0);
   injectFaults(cluster, untilMs, tempo, true);
   injectOwnerFaults(cluster, untilMs);
-  injectProcessFaults(cluster, services, untilMs, tempo);
+  service.injectFaults(untilMs, tempo);
   cluster.scheduler.runUntil(untilMs);
 
   cluster.heal();
   story.pass(1); // the last processes restart
-  services.startWithHandlers();
+  service.start();
   story.pass(RECOVERY_MS);
   story.alignClocks();
   story.value(Promise.all(calls.map((call) => story.send(call, 15_000))));
@@ -107,11 +120,10 @@ function alarmViolations(key: string, { pending, misfired }: Ledger, stored: str
 
 class LedgerStory extends Story {
   readonly calls: SentCall[] = [];
-  readonly services: Services;
+  readonly service: Service;
   readonly #prng = this.cluster.prng.fork();
 
-  constructor(seed: number) {
-    const isAttached = seed % 2 === 0;
+  constructor(seed: number, { flags, hasProcesses, serviceOf }: Deployment) {
     const work = () =>
       new Promise<void>(
         (resolve) => void this.cluster.scheduler.after(OPERATED_MS.handler, resolve),
@@ -119,11 +131,11 @@ class LedgerStory extends Story {
     const configure = () => ({
       sharding: { shards: SHARDS, placement: "rendezvous" as const },
       statePrefixes: [PREFIX],
-      stepRunner: isAttached ? undefined : ledgerRunner(work),
+      stepRunner: hasProcesses ? undefined : ledgerRunner(work),
     });
-    super({ generations: true, drift: true, attach: () => isAttached, configure }, seed);
-    this.services = new Services(this.cluster, () => ledgerRunner(work));
-    this.services.startWithHandlers();
+    super({ generations: true, drift: true, ...flags, configure }, seed);
+    this.service = serviceOf(this.cluster, () => ledgerRunner(work));
+    this.service.start();
   }
 
   /** Sets all nodes to the latest time of day. A leader whose clock is behind notifies that much later. */

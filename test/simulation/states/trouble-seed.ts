@@ -1,6 +1,9 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import { ALARM_ROWS, parseAlarm, type StoredAlarm } from "../../../src/states/stored-alarm.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { Story } from "../scenarios/world.ts";
+import { Balancer } from "../workers/balancer.ts";
+import { SimulatedWorker } from "../workers/simulated-worker.ts";
 import { isUp, type SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
 import { PlainProcess } from "./plain-process.ts";
@@ -12,6 +15,7 @@ import {
   type TroubleOrder,
 } from "./troubled-service.ts";
 
+const OTHER_PREFIX = "other/";
 const HEALTHY: readonly Manner[] = ["ticks", "slow", "once"];
 /** Milliseconds within which a key without an alarm must reply while other alarms block. */
 const REPLY_MS = 1_000;
@@ -29,7 +33,18 @@ export interface TroubleRun {
  * attached process. By the seed's remainder of 3, alarms block and hang, other keys crash the process, or planned stops follow each other.
  */
 export function runTroubleSeed(seed: number): TroubleRun {
-  const story = new TroubleStory(seed);
+  return runTrouble(new TroubleStory(seed, seed % 2 === 0 ? "process" : "node"), seed);
+}
+
+/**
+ * Like `runTroubleSeed`, but three owners share one worker. A worker of another service stays attached all the time, and in
+ * even seeds a second worker of the troubled service runs too.
+ */
+export function runTroubleSeedOnWorkers(seed: number): TroubleRun {
+  return runTrouble(new TroubleStory(seed, "workers"), seed);
+}
+
+function runTrouble(story: TroubleStory, seed: number): TroubleRun {
   [() => story.block(), () => story.crash(), () => story.stop()][seed % 3]?.();
   story.pass(15_000);
   const { alarmsFirst } = story.service;
@@ -46,17 +61,21 @@ class TroubleStory extends Story {
   crashes = 0;
   /** The keys whose alarms were ever stored as failed. */
   readonly #failed = new Set<string>();
-  #process: PlainProcess | null = null;
+  #process: PlainProcess | SimulatedWorker | null = null;
+  /** null without workers. */
+  readonly #balancer: Balancer | null;
 
-  constructor(seed: number) {
-    const isAttached = seed % 2 === 0;
+  constructor(seed: number, handlersIn: "node" | "process" | "workers") {
+    const isAttached = handlersIn !== "node";
+    const hasWorkers = handlersIn === "workers";
     const self = { story: null as TroubleStory | null };
     const configure = () => ({
-      sharding: { shards: 3, placement: "rendezvous" as const },
-      statePrefixes: Object.keys(ALARM_LIMITS),
+      sharding: { shards: hasWorkers ? 13 : 3, placement: "rendezvous" as const },
+      statePrefixes: [...Object.keys(ALARM_LIMITS), ...(hasWorkers ? [OTHER_PREFIX] : [])],
       stepRunner: isAttached ? undefined : (self.story as TroubleStory).#libraryRunner(),
     });
-    super({ nodes: 0, leaseMs: 2_000, attach: () => isAttached, configure }, seed);
+    const flags = { attach: () => isAttached, workers: () => hasWorkers };
+    super({ nodes: 0, leaseMs: 2_000, ...flags, configure }, seed);
     self.story = this;
     this.service = new TroubledService(this.cluster.prng.fork());
     this.cluster.database.observe({
@@ -67,9 +86,16 @@ class TroubleStory extends Story {
             this.#onStored(key.slice(ALARM_ROWS.length), parseAlarm(value));
       },
     });
-    this.cluster.add("10.0.0.1:8080");
+    for (const number of hasWorkers ? [1, 2, 3] : [1]) this.cluster.add(`10.0.0.${number}:8080`);
     this.settledLeader();
+    this.#balancer = hasWorkers ? new Balancer(this.cluster) : null;
     if (isAttached) this.#startProcess();
+    if (this.#balancer !== null) {
+      const keyStates = { [OTHER_PREFIX]: { initial: {}, onMessage() {} } };
+      new SimulatedWorker(this.cluster, this.#balancer, "other", stepRunnerOf({ keyStates }));
+      if (seed % 2 === 0) this.#startProcess();
+      this.pass(1_500); // the shards settle
+    }
     this.#setAlarms(keysOf("a/", "ticks", 6), 300);
   }
 
@@ -144,6 +170,11 @@ class TroubleStory extends Story {
   }
 
   #startProcess(): void {
+    if (this.#balancer === null) this.#startBesideNode();
+    else this.#startWorker(this.#balancer);
+  }
+
+  #startBesideNode(): void {
     const machine = new Machine(this.cluster.scheduler);
     const crash = () => {
       process.crash();
@@ -153,6 +184,16 @@ class TroubleStory extends Story {
     const process = new PlainProcess(this.cluster, this.#node, { steps }, machine);
     this.#process = process;
     void process.member.start({ timeoutMs: CRASHES_MS });
+  }
+
+  #startWorker(balancer: Balancer): void {
+    this.#process = new SimulatedWorker(this.cluster, balancer, "worker", (worker) => {
+      const crash = () => {
+        worker.crash();
+        this.#afterCrash(() => this.#startProcess());
+      };
+      return this.service.runnerAt({ machine: () => worker.machine, crash });
+    });
   }
 
   /** A long pause makes all retries due at once. */

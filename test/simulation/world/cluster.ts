@@ -54,6 +54,8 @@ export interface ClusterOptions {
   readonly attach?: ((address: string) => boolean) | undefined;
   /** Whether a node runs with `--workers`. It is asked at each start. Default: none does. */
   readonly workers?: ((address: string) => boolean) | undefined;
+  /** Wraps the clock of a node's `WorkerServer`. */
+  readonly workersClock?: ((clock: Clock, node: Core) => Clock) | undefined;
   /** Additional configuration of a node. */
   readonly configure?: (address: string) => Partial<NodeConfig>;
 }
@@ -219,8 +221,10 @@ export class SimulatedCluster {
   }
 
   #attachServerAt(address: string): NodeDependencies["createAttachServer"] {
-    const { workers, attach } = this.options;
-    if (workers?.(address)) return (node, runtime) => new WorkerServer(node, runtime);
+    const { workers, workersClock = (same) => same, attach } = this.options;
+    if (workers?.(address))
+      return (node, { clock, random }) =>
+        new WorkerServer(node, { clock: workersClock(clock, node), random });
     return attach?.(address) ? (node, runtime) => new AttachServer(node, runtime) : undefined;
   }
 

@@ -4,6 +4,9 @@ import type { Scheduler } from "./scheduler.ts";
 /** The wall clock at the simulation's start, in microseconds since the epoch. */
 const EPOCH_MICROS = 1_700_000_000_000_000;
 
+/** Minimum milliseconds of a timer with a delay. A wait for a mere rounding error would otherwise let no time pass. */
+const MIN_DELAY_MS = 1e-6;
+
 /** Maximum error of a clock's rate. */
 export const MAX_DRIFT = 0.05;
 
@@ -54,7 +57,7 @@ export class Machine implements Clock {
       if (this.#paused) this.#dueTimers.push(due);
       else run();
     };
-    const timer = this.scheduler.after(ms / this.rate, due);
+    const timer = this.scheduler.after(ms > 0 ? Math.max(MIN_DELAY_MS, ms / this.rate) : 0, due);
     return {
       cancel() {
         cancelled = true;

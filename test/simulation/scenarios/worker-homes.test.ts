@@ -1,0 +1,265 @@
+// The owner, the home and the node behind the balancer are different nodes here, and one of them has a fault.
+import { create } from "@bufbuild/protobuf";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import type { KeyStep } from "../../../src/api/key-states.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import * as broken from "../workers/broken-rules.ts";
+import { serverOf, WorkerStory } from "../workers/worker-story.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { type Game, untilAborted } from "./step-story.ts";
+import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+/** One worker, and a key of another node than its home. The leader sends the messages, and passes on the worker's calls. */
+class HomeStory extends WorkerStory {
+  readonly sender = this.leaderFirst()[0];
+  readonly owner = this.leaderFirst()[1];
+  readonly home = this.leaderFirst()[2];
+  readonly worker = this.addWorker(undefined, { home: this.home, via: this.sender });
+  readonly key = this.keyOf(this.owner);
+  /** The times at which handlers have begun, and at which the first one has got its signal. */
+  readonly times = { begun: [] as number[], signaled: Infinity };
+
+  /** Sends a message whose first handler does `work`, and passes time until that has begun. */
+  begin(work: (step: KeyStep<null>) => unknown, timeoutMs = 30_000): Promise<string> {
+    const { times } = this;
+    this.handlers.beforeMessage = (step) => {
+      if (times.begun.push(this.now) > 1) return;
+      step.signal.addEventListener("abort", () => (times.signaled = this.now));
+      return work(step);
+    };
+    const reply = this.call(timeoutMs);
+    reply.catch(() => {}); // some tests do not wait for it
+    this.until("the handler begins", 1_000, () => times.begun.length > 0);
+    return reply;
+  }
+
+  call(timeoutMs = 30_000): Promise<string> {
+    return this.start(this.key, "move", { from: this.sender, timeoutMs });
+  }
+
+  /** Starts a second worker at the sender, and takes the first off the lists. */
+  replaceWorker(): void {
+    this.startWorker(undefined, { home: this.sender, via: this.sender });
+    for (const worker of serverOf(this.home).home.all()) worker.phase = "draining";
+  }
+
+  /** Drops the messages of one direction for a moment, which is too short for the nodes to lose each other. */
+  dropBriefly(from: SimulatedNode, to: SimulatedNode): void {
+    this.cluster.network.cut(from.address, to.address);
+    this.cluster.scheduler.after(50, () => this.cluster.network.healAll());
+  }
+}
+
+/** A handler ignores its signal for two leases. Returns the milliseconds from its start to that of the key's next one. */
+function turnAfterSenderLeftMs(): number {
+  const story = new HomeStory();
+  const first = story.begin(() => story.sleep(2 * LEASE_MS), 200);
+  story.replaceWorker();
+  expect(story.outcome(first).error?.code).toBe("timeout");
+  expect(story.value(story.call())).toBe("1");
+  const [begun = 0, next = 0] = story.times.begun;
+  expect(story.times.signaled - begun).toBeLessThan(250);
+  return next - begun;
+}
+
+test("an owner keeps the key's turn until a handler has ended, although its sender has left", () => {
+  expect(turnAfterSenderLeftMs()).toBeGreaterThanOrEqual(2 * LEASE_MS);
+});
+
+test("control: if the turn ends at the cancellation, the next step begins beside the handler", () => {
+  using _ = broken.endTurnsAtCancellation();
+  expect(turnAfterSenderLeftMs()).toBeLessThan(LEASE_MS);
+});
+
+/** Returns the milliseconds from the first handler's signal to the start of the second. */
+function signalLeadMs(fault: (story: HomeStory) => void): number {
+  const story = new HomeStory();
+  void story.begin(untilAborted);
+  story.replaceWorker();
+  fault(story);
+  story.call().catch(() => {});
+  story.until("the next handler begins", 5 * LEASE_MS, () => story.times.begun.length > 1);
+  return (story.times.begun[1] as number) - story.times.signaled;
+}
+
+const pauseHome = ({ cluster, home }: HomeStory) => cluster.pause(home);
+const pauseOwner = (story: HomeStory) => {
+  story.cluster.pause(story.owner);
+  story.cluster.scheduler.after(1.5 * LEASE_MS, () => void story.call());
+};
+
+test.each([
+  ["home pauses", pauseHome],
+  ["home is killed", ({ cluster, home }: HomeStory) => cluster.crash(home)],
+  ["owner pauses", pauseOwner],
+  [
+    "owner does not reach its home",
+    (s: HomeStory) => s.cluster.network.cut(s.owner.address, s.home.address),
+  ],
+])("if a step's %s, its signal comes before the key's next step", (_, fault) => {
+  expect(signalLeadMs(fault)).toBeGreaterThan(0);
+});
+
+test("control: if an owner does not wait for the lease of a lost home, the next step comes before the signal", () => {
+  using _ = broken.skipLeaseOfLostHome();
+  expect(signalLeadMs(pauseHome)).toBeLessThan(0);
+});
+
+test("control: if a home does not cancel the steps of a silent owner, the next step comes before the signal", () => {
+  using _ = broken.keepStepsOfSilentOwners();
+  expect(signalLeadMs(pauseOwner)).toBeLessThan(0);
+});
+
+test("a home cancels the steps of an owner that has been silent for 0.4 leases, and not before", () => {
+  const story = new HomeStory();
+  void story.begin(untilAborted);
+  story.cluster.pause(story.owner);
+  story.pass(0.25 * LEASE_MS);
+  story.cluster.resume(story.owner);
+  story.pass(LEASE_MS);
+  expect(story.times.signaled).toBe(Infinity);
+  story.cluster.pause(story.owner);
+  story.pass(0.55 * LEASE_MS);
+  expect(story.times.signaled).toBeLessThan(Infinity);
+});
+
+test.each(["request", "response"])(
+  "if a step's %s is lost while both nodes stay in reach, its key is free soon after the timeout",
+  (lost) => {
+    const story = new HomeStory();
+    if (lost === "request") story.dropBriefly(story.owner, story.home);
+    else story.handlers.beforeMessage = () => story.dropBriefly(story.home, story.owner);
+    expect(story.outcome(story.call(500)).error?.code).toBe("timeout");
+    story.handlers.beforeMessage = () => {};
+    expect(story.value(story.call(1.5 * LEASE_MS))).toBe("1");
+  },
+);
+
+test("if a step's call breaks and its home does not notice that, the handler gets its signal before it runs again", () => {
+  const story = new HomeStory();
+  const { peers } = story.owner.core;
+  const unary = peers.unary.bind(peers);
+  const broke = Promise.withResolvers<never>();
+  spyOn(peers, "unary").mockImplementation((to, method, ...rest) => {
+    const isFirstStep =
+      method.name === WorkerService.method.runStep.name && story.times.begun.length === 0;
+    return Promise.race([unary(to, method, ...rest), ...(isFirstStep ? [broke.promise] : [])]);
+  });
+  const reply = story.begin(untilAborted);
+  story.replaceWorker();
+  broke.reject(new HedgerowError("outcome_unknown", "the connection broke"));
+  expect(story.value(reply)).toBe("1");
+  expect(story.times.signaled).toBeLessThan(story.times.begun[1] as number);
+});
+
+test("a worker that renews but cannot open a stream loses its grant, since it would miss a cancellation", () => {
+  const story = new HomeStory();
+  const reply = story.begin(untilAborted);
+  const { link } = story.worker;
+  const watch = spyOn(link, "watchAttachment").mockImplementation(() => {
+    throw new HedgerowError("unavailable", "the node does not reach the home");
+  });
+  link.breakStream();
+  story.until("the signal", 0.75 * LEASE_MS, () => story.times.signaled < Infinity);
+  watch.mockRestore();
+  expect(story.value(reply)).toBe("1");
+});
+
+test("a stopping home lets a quick step end, even if the worker renews after the home's session has ended", () => {
+  const story = new HomeStory();
+  const reply = story.begin(() => story.sleep(450));
+  story.cluster.stop(story.home);
+  story.pass(100);
+  for (const { attachment } of serverOf(story.home).home.all()) attachment.requestRenewal();
+  expect(story.value(reply)).toBe("1");
+  expect([story.times.begun.length, story.times.signaled]).toEqual([1, Infinity]);
+  story.until(
+    "the worker has another home",
+    500,
+    () => (story.worker.home ?? story.home) !== story.home,
+  );
+  expect(story.value(story.call(500))).toBe("2");
+});
+
+test("a stopping home ends a slow alarm, whose attempt does not count", () => {
+  const story = new HomeStory();
+  story.handlers.onAlarm = untilAborted;
+  story.send(story.key, "alarm:0");
+  story.until("the alarm fires", 1_000, () => story.handlers.attempts.length > 0);
+  story.handlers.onAlarm = () => {};
+  story.cluster.stop(story.home);
+  expect(story.until("the home ends", LEASE_MS, () => !story.home.machine.alive)).toBeLessThan(700);
+  story.pass(2 * LEASE_MS);
+  expect(story.handlers.attempts).toEqual([1, 1]);
+  expect(story.read<Game>(story.key)?.rings).toBe(1);
+});
+
+test("if a service's only home is cut off from the database, the other owners' steps go on", () => {
+  const story = new HomeStory();
+  story.cluster.storeFaults.cutOff = new Set([story.home.address]);
+  story.pass(2 * LEASE_MS);
+  expect(story.value(story.call(500))).toBe("1");
+});
+
+test("if a home is killed, its worker attaches to another node, and the message runs again", () => {
+  const story = new HomeStory();
+  const reply = story.begin(untilAborted);
+  story.cluster.crash(story.home);
+  const { value, tookMs } = story.outcome(reply);
+  expect([value, story.times.begun.length]).toEqual(["1", 2]);
+  expect(tookMs).toBeLessThan(1.2 * LEASE_MS);
+  expect(story.worker.home).not.toBe(story.home);
+});
+
+test("if the node that passes on a worker's stream is killed, the step runs once, and the worker keeps its home", () => {
+  const story = new HomeStory();
+  story.worker.route.via = story.owner;
+  story.worker.link.breakStream();
+  story.pass(500);
+  const key = story.keyOf(story.sender);
+  story.handlers.beforeMessage = () => story.sleep(300);
+  const reply = story.start(key, "move", { from: story.sender });
+  story.pass(100);
+  story.cluster.crash(story.owner);
+  expect([story.value(reply), story.handlers.seen]).toEqual(["1", [0]]);
+  expect(story.worker.home).toBe(story.home);
+});
+
+test("a node behind the balancer that reaches no other node ends no attachment, and no step", () => {
+  const story = new HomeStory();
+  const { attachmentId } = story.worker.member;
+  const key = story.keyOf(story.home);
+  story.worker.route.via = undefined;
+  story.cluster.partition([story.owner], false);
+  story.handlers.beforeMessage = () => story.sleep(10 * LEASE_MS);
+  expect(story.value(story.start(key, "move", { from: story.home, timeoutMs: 30_000 }))).toBe("1");
+  expect([story.worker.member.attachmentId, story.handlers.seen]).toEqual([attachmentId, [0]]);
+});
+
+test("no node calls the address of an attachment's id that names no member, and its worker must attach again in the end", () => {
+  const story = new HomeStory();
+  const stranger = "10.9.9.9:8080";
+  const { peers } = story.sender.core;
+  const calls = [spyOn(peers, "unary"), spyOn(peers, "stream")];
+  const attachment = `1.abc@${stranger}`;
+  const { renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
+  const endpoint = story.balancer.connect(story.sender);
+  const codeOf = (call: unknown) => story.outcome(Promise.resolve(call)).error?.code;
+  for (const method of [renewAttachment, finishDeliveries, detach])
+    expect(codeOf(endpoint.serve(method, create(method.input, { attachment }), 1_000))).toBe(
+      "unavailable",
+    );
+  const watch = create(watchAttachment.input, { attachment });
+  expect(codeOf(Array.fromAsync(endpoint.watch(watch, new AbortController().signal)))).toBe(
+    "unavailable",
+  );
+  const failing = create(renewAttachment.input, { attachment, applied: 5n, sequence: 17n });
+  expect(codeOf(endpoint.serve(renewAttachment, failing, 1_000))).toBe("claim_lost");
+  const called = calls.flatMap(({ mock }) => mock.calls.map(([address]) => address));
+  expect(called).not.toContain(stranger);
+});

@@ -1,0 +1,123 @@
+// Actors on workers behind a balancer, with the workloads and checkers of states.test.ts, ledgers.test.ts and
+// troubled-alarms.test.ts. The simulated store has no inbox, so no call is queued. Promise 18 is not checked in the seeds in
+// which several nodes and links have faults at the same time.
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { expectFound } from "../control.ts";
+import { cleanRun, testSeeds } from "../seeds.ts";
+import { runLedgerSeedOnWorkers } from "../states/ledger-seed.ts";
+import { runTroubleSeedOnWorkers } from "../states/trouble-seed.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import * as broken from "../workers/broken-rules.ts";
+import { WORKER_FAULT_KINDS } from "../workers/faults.ts";
+import { runRolloutSeed } from "../workers/rollout-seed.ts";
+import { runWorkerSeed } from "../workers/run-seed.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+/** Milliseconds with faults in a control's run. */
+const SHORT_MS = 8_000;
+
+const steps = (seed: number) => runWorkerSeed(seed).violations;
+const shortSteps = (seed: number) => runWorkerSeed(seed, SHORT_MS).violations;
+const rollouts = (seed: number) => runRolloutSeed(seed).violations;
+const troubles = (seed: number) => runTroubleSeedOnWorkers(seed).violations;
+const ledgers = (seed: number) => runLedgerSeedOnWorkers(seed).violations;
+
+testSeeds(
+  "steps on workers break no promise under faults, and leave nothing behind",
+  "workerSteps",
+  { short: 0, long: 240 },
+  steps,
+);
+testSeeds(
+  "rollouts of workers and nodes fail no call, and no attempt counts",
+  "workerRollouts",
+  { short: 0, long: 120 },
+  rollouts,
+);
+testSeeds(
+  "named alarms and calls with an id on workers break no promise under faults",
+  "workerLedgers",
+  { short: 1, long: 60 },
+  ledgers,
+);
+testSeeds(
+  "the trouble of other keys in a worker fails no healthy alarm, and no message passes a due one",
+  "workerTroubles",
+  { short: 3, long: 60 },
+  troubles,
+);
+
+test("equal seeds with workers give equal histories", () => {
+  const hashOf = (seed: number) => runWorkerSeed(seed, 4_000).traceHash;
+  expect(hashOf(1)).toBe(hashOf(1));
+});
+
+test("six runs break no promise, and cover the faults of workers, replies, alarms and steps beside aborted ones", () => {
+  const runs = [1, 2, 3, 4, 5, 6].map((seed) => cleanRun("workerSteps", runWorkerSeed(seed)));
+  const messages = runs.flatMap(({ history }) => history.messages);
+  const alarms = runs.flatMap(({ history }) => history.runs.filter(({ message }) => !message));
+  expect(messages.filter(({ outcome }) => outcome === "replied").length).toBeGreaterThan(400);
+  expect(alarms.length).toBeGreaterThan(100);
+  expect(runs.some(({ besideAborted }) => besideAborted > 0)).toBe(true);
+  const isSeen = (kind: string) => runs.some(({ faults }) => faults.has(kind));
+  expect(WORKER_FAULT_KINDS.filter((kind) => !isSeen(kind))).toEqual([]);
+});
+
+test("four rollouts fail no call, and interrupt slow steps", () => {
+  const runs = [1, 2, 5, 6].map((seed) => cleanRun("workerRollouts", runRolloutSeed(seed)).counts);
+  for (const { replied, alarms } of runs)
+    expect([replied > 100, alarms > 20]).toEqual([true, true]);
+  expect(runs.some(({ interrupted }) => interrupted > 0)).toBe(true);
+});
+
+test.each([
+  [
+    "a worker of any prefix ends the wait for one",
+    broken.awaitWorkersOfAnyPrefix,
+    troubles,
+    1,
+    /^47 overtaken/,
+  ],
+  ["a deciding attempt shares its worker", broken.shareReservedWorkers, troubles, 1, /^48 charged/],
+  [
+    "only the owners count attempts",
+    broken.countAttemptsByOwner,
+    troubles,
+    3,
+    /^48 over the limit/,
+  ],
+  [
+    "an owner expects the newest version from each worker",
+    broken.expectNewestVersion,
+    rollouts,
+    2,
+    /^36 failed call/,
+  ],
+  ["a planned stop counts as a crash", broken.chargePlannedStops, rollouts, 2, /^36 failed call/],
+  ["a worker's end moves shards", broken.moveShardsWithWorkers, shortSteps, 2, /has moved a shard/],
+  [
+    "a cancellation's timer outlasts its step",
+    broken.keepCancelTimers,
+    shortSteps,
+    2,
+    /^left behind: timers/,
+  ],
+  [
+    "an owner waits for a lost response for ever",
+    broken.awaitLostResponses,
+    steps,
+    25,
+    /^left behind: steps/,
+  ],
+  [
+    "a reservation outlasts its attempt",
+    broken.keepReservations,
+    steps,
+    2,
+    /^left behind: reservations/,
+  ],
+])("control: if %s, the checkers find it", (_, breakRule, violationsOf, seed, expected) => {
+  using _broken = breakRule();
+  expectFound([seed], violationsOf, expected);
+});

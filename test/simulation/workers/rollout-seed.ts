@@ -1,0 +1,160 @@
+import type { KeyStep } from "../../../src/api/key-states.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { stepRunnerOf } from "../../kit/step-runner.ts";
+import { type Game, PREFIX } from "../scenarios/step-story.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { LeftoverChecker } from "./leftover-checker.ts";
+import type { SimulatedWorker } from "./simulated-worker.ts";
+import { WorkerFleet } from "./worker-fleet.ts";
+import { WorkerStory } from "./worker-story.ts";
+
+const KEYS: readonly string[] = Array.from({ length: 24 }, (_, i) => `${PREFIX}${i}`);
+/** Mean milliseconds between two calls. */
+const PAUSE_MS = 25;
+/** Maximum milliseconds of a handler. Most end within the half second that a stop gives them, and the others run again. */
+const WORK_MS = { quick: 100, slow: 900 } as const;
+/** Milliseconds for which a new worker runs before a rollout ends it. An earlier end would count as a crash. */
+const MIN_LIFE_MS = 3_100;
+
+export interface RolloutRun {
+  readonly seed: number;
+  readonly violations: readonly string[];
+  readonly counts: Readonly<Record<"replied" | "alarms" | "interrupted" | "longestMs", number>>;
+}
+
+/**
+ * Replaces all workers by a new version, and restarts all nodes, under load and without any other fault. Odd seeds do both at
+ * the same time. No call may fail, and no attempt of an alarm may count. A service has one to four workers.
+ */
+export function runRolloutSeed(seed: number): RolloutRun {
+  const leftovers = new LeftoverChecker();
+  const story = new RolloutStory(seed, leftovers);
+  const { fleet, failures, counts } = story;
+  fleet.scaleUpTo(1 + (Math.floor(seed / 2) % 4));
+  story.pass(MIN_LIFE_MS);
+  story.sendUntilDone();
+  if (seed % 2 === 1) story.finish(Promise.all([story.replaceWorkers(), story.restartNodes()]));
+  else story.finish(story.replaceWorkers().then(() => story.restartNodes()));
+
+  const games = KEYS.map((key) => story.read<Game>(key));
+  const moves = games.reduce((sum, game) => sum + (game?.moves ?? 0), 0);
+  const violations = [
+    ...failures,
+    ...(moves === counts.replied ? [] : [`45 ${counts.replied} replies, but ${moves} moves`]),
+    ...KEYS.filter((key) => story.alarmOf(key) !== null).map((key) => `46 never rang: ${key}`),
+    ...fleet.overlaps.violations,
+    ...fleet.all.flatMap(({ errors }) => errors),
+    ...story.wrong,
+    ...leftovers.checkIdleWorkers(story.cluster),
+  ];
+  for (const worker of fleet.running) void worker.close();
+  violations.push(...leftovers.checkWithoutWorkers(story.cluster));
+  return { seed, violations, counts };
+}
+
+class RolloutStory extends WorkerStory {
+  readonly fleet = new WorkerFleet(this.cluster, (worker) => this.#stepsOf(worker, 1));
+  readonly failures: string[] = [];
+  readonly counts = { replied: 0, alarms: 0, interrupted: 0, longestMs: 0 };
+  readonly #prng = this.cluster.prng.fork();
+  /** The calls without a result, each with the node that has sent it. */
+  readonly #calls = new Map<Promise<void>, SimulatedNode>();
+  /** The node that is about to stop. Its callers have gone to other nodes. */
+  #leaving: SimulatedNode | null = null;
+  #isDone = false;
+
+  constructor(seed: number, { clockOf }: LeftoverChecker) {
+    super({ generations: true, drift: true, workersClock: clockOf }, {}, seed);
+  }
+
+  sendUntilDone(): void {
+    if (this.#isDone) return;
+    const from = this.#prng.pick(this.running.filter((node) => node !== this.#leaving));
+    const call = this.#call(from).finally(() => this.#calls.delete(call));
+    this.#calls.set(call, from);
+    this.cluster.scheduler.after(this.#prng.between(0, 2 * PAUSE_MS), () => this.sendUntilDone());
+  }
+
+  /** Starts each new worker before it closes an old one, as a Deployment does. */
+  async replaceWorkers(): Promise<void> {
+    const { fleet } = this;
+    fleet.stepsOf = (worker) => this.#stepsOf(worker, 2);
+    for (const old of fleet.running) {
+      const { member } = fleet.start();
+      await this.#when(() => member.isReady);
+      await this.sleep(this.#prng.between(0, 1_500));
+      await old.close();
+    }
+  }
+
+  async restartNodes(): Promise<void> {
+    for (const node of this.cluster.nodes) {
+      this.#leaving = node;
+      await this.#when(() => !this.#calls.values().some((from) => from === node));
+      this.cluster.stop(node);
+      await this.#when(() => !node.machine.alive);
+      await this.sleep(this.#prng.between(0, 1_000));
+      this.cluster.restart(node);
+      await this.#when(() => node.core.running);
+      this.#leaving = null;
+      await this.sleep(this.#prng.between(200, 1_500));
+    }
+  }
+
+  /** Passes time until the rollout, the calls and their alarms have ended. */
+  finish(rollout: Promise<unknown>): void {
+    this.value(rollout);
+    this.#isDone = true;
+    this.value(Promise.all(this.#calls.keys()));
+    this.pass(6_000);
+  }
+
+  async #when(holds: () => boolean): Promise<void> {
+    while (!holds()) await this.sleep(10);
+  }
+
+  async #call(from: SimulatedNode): Promise<void> {
+    const key = this.#prng.pick(KEYS);
+    const sentAt = this.now;
+    try {
+      await this.start(key, "move", { from });
+      this.counts.replied++;
+      this.counts.longestMs = Math.max(this.counts.longestMs, Math.round(this.now - sentAt));
+    } catch (error) {
+      const { code, message } = HedgerowError.from(error);
+      this.failures.push(`36 failed call: ${key} at ${this.now.toFixed(1)}: ${code}: ${message}`);
+    }
+  }
+
+  #stepsOf({ machine }: SimulatedWorker, version: number): KeyStateRunner {
+    const prng = this.#prng;
+    const work = async ({ signal }: KeyStep<null>) => {
+      const ms = prng.between(0, WORK_MS[prng.chance(0.8) ? "quick" : "slow"]);
+      await sleep(machine, ms, signal).catch((error: unknown) => {
+        this.counts.interrupted++;
+        throw error;
+      });
+    };
+    const handlers = {
+      initial: { moves: 0, rings: 0 },
+      version,
+      ...(version > 1 && { migrate: (json: object) => json }),
+      onMessage: async (game: Game, _: Uint8Array, step: KeyStep<null>) => {
+        game.moves++;
+        if (prng.chance(0.3)) step.setAlarm(prng.int(500));
+        await work(step);
+      },
+      onAlarm: async (game: Game, step: KeyStep<null>) => {
+        const { key, attempt } = step;
+        if (attempt > 1)
+          this.failures.push(`48 charged: attempt ${attempt} of ${key} at ${this.now.toFixed(1)}`);
+        this.counts.alarms++;
+        game.rings++;
+        await work(step);
+      },
+    };
+    return stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+  }
+}

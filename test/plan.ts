@@ -353,6 +353,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
         "simulation",
         "slow/burst",
         "slow/{cluster,attach,cuts,erasure,feeds,ledgers,moves,postgres,schedules,states,topics,troubled-alarms}",
+        "slow/{worker-cuts,workers}",
         "late-requests",
         "pool",
       ),

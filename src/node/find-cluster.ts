@@ -7,11 +7,13 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { Store } from "../store/ports.ts";
 import type { CheckedOptions } from "./options/options.ts";
 
+type FindOptions = CheckedOptions & { readonly needsShards?: boolean };
+
 /**
  * Reads the cluster's identity and shared settings from its store. Throws `wrong_cluster` if this node has others, and
  * the store's errors.
  */
-export async function findCluster(checked: CheckedOptions, store: Store | null, clock: Clock) {
+export async function findCluster(checked: FindOptions, store: Store | null, clock: Clock) {
   if (store === null) {
     const lockName = checked.lockName.trim();
     const label = labelOf({ ...checked, lockName });
@@ -44,13 +46,13 @@ export async function findCluster(checked: CheckedOptions, store: Store | null, 
   return { settings, cluster };
 }
 
-/** The settings that state prefixes imply without `shards`; null if they imply none. */
+/** The settings that state prefixes or workers imply without `shards`; null if they imply none. */
 async function impliedSharding(
-  { sharding, statePrefixes, placement, sharedSettings }: CheckedOptions,
+  { sharding, statePrefixes, placement, sharedSettings, needsShards = false }: FindOptions,
   store: Store,
   lockName: string,
 ) {
-  if (sharding !== undefined || statePrefixes.length === 0) return null;
+  if (sharding !== undefined || (statePrefixes.length === 0 && !needsShards)) return null;
   const shards = await findShardCount({ store, lockName });
   return {
     sharding: { shards, placement },

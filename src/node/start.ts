@@ -72,6 +72,8 @@ export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "stepRunner"> &
   Pick<NodeDependencies, "createAttachServer"> & {
     /** Called before the first attempt to start, and after each that the store has failed, with `waitForStore`. */
     readonly onStoreWait?: (hasFailed: boolean) => void;
+    /** Whether keys have owners even without state prefixes and `shards`. Default false. */
+    readonly needsShards?: boolean;
   };
 
 interface StartOptions extends CheckedOptions, ServeOptions {

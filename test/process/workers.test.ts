@@ -7,6 +7,7 @@ import { PROGRAM } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { until } from "../kit/wait.ts";
 import { Balancer } from "./balancer.ts";
+import { callApi } from "./processes.ts";
 import { describeOnStores, SPANNER } from "./stores.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `counts/${i}`);
@@ -76,4 +77,11 @@ describeOnStores("workers", (kind) => {
     await callUntil("the other workers serve", () => served.size === 2);
     await Promise.all(workers.map((worker) => worker.close()));
   });
+});
+
+test("a node without a state prefix takes the cluster's number of shards", async () => {
+  const folder = await temporaryFolder();
+  await serve(folder, ["--workers", "--shards", "13"]);
+  const { url } = await serve(folder, ["--workers"]);
+  expect(await callApi(url, "Owner", { key: "key" })).toMatchObject({ value: { shards: 13 } });
 });

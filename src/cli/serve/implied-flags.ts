@@ -16,7 +16,7 @@ interface Circumstances {
  * The values of `--attach` and `--shards` that the other flags imply, and how the node treats attached processes. Flags
  * that older releases accept imply nothing, except on a temporary store.
  *
- * With state prefixes `shards` stays null, since the node then reads the number from its store.
+ * With state prefixes or `--workers`, `shards` stays null, since the node then reads the number from its store.
  */
 export function impliedFlags(
   flags: Flags,
@@ -25,8 +25,7 @@ export function impliedFlags(
   const { attach, shards, statePrefix, onSend, onBroadcast, onKey, route, passive } = flags;
   const hasPrefixes = statePrefix.length > 0;
   const attachMode = { isOptional: false, addsPrefixes: isStoreTemporary && !hasPrefixes };
-  if (flags.workers)
-    return { attach: true, shards: hasPrefixes ? shards : (shards ?? DEFAULT_SHARDS), attachMode };
+  if (flags.workers) return { attach: true, shards, attachMode };
   const excludesAttach = [onSend, onBroadcast, onKey, route, passive].some(Boolean);
   const isOpen = !attach && !isAttachSet && !excludesAttach && shards === null;
   if (isOpen && hasPrefixes) return { attach: true, shards, attachMode };

@@ -174,6 +174,7 @@ async function serve(
   const serveOptions = {
     demoHandlers: demoNames,
     createAttachServer,
+    needsShards: config.workers,
     stepRunner: sidecar.stepRunner,
     onStoreWait: (hasFailed: boolean) => listeners.reportStoreWait(hasFailed),
   };

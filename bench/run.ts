@@ -77,6 +77,7 @@ const ON_POSTGRES: Benchmarks = {
   states: () => import("./cases/postgres/states.ts"),
   actors: () => import("./cases/actors/actors.ts"),
   inbox: () => import("./cases/inbox/inbox.ts"),
+  neighbors: () => import("./cases/postgres/neighbors.ts"),
   growth: () => import("./cases/growth/growth.ts"),
   renewals: () => import("./cases/renewals/renewals.ts"),
 };

@@ -16,11 +16,9 @@ import {
   HedgerowService,
   type PublishRequest,
   SendToOwnerOnceRequestSchema,
-  SendToOwnerRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
-import { CallLimiter } from "../../concurrency/call-limiter.ts";
 import { retryWindowMs } from "../../portable/call-id.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { inCurrentContext } from "../../runtime/async-context.ts";
@@ -34,6 +32,7 @@ import {
   type ClientStreamOptions,
   type StreamInputOf,
 } from "./attempt-sender.ts";
+import { CallLimiters } from "./call-limiters.ts";
 import { sendCallWithId } from "./call-with-id.ts";
 import { failureOf, isSentByNode } from "./connection.ts";
 import type { ClientFeeds } from "./feed/client-feeds.ts";
@@ -63,23 +62,6 @@ const MAX_WRITE_ATTEMPT_MS = 15_000;
 /** Maximum number of last valid times for one write. A write gets a new one only if no attempt had an effect. */
 const MAX_VALID_TIMES = 3;
 
-/**
- * Methods with a limit on concurrent calls, since programs call them thousands of times at once. Lock and permit
- * methods have no limit: a renewal must not queue behind callers that wait for a permit.
- */
-const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
-  HedgerowService.method.put,
-  HedgerowService.method.transact,
-  HedgerowService.method.delete,
-  HedgerowService.method.purge,
-  HedgerowService.method.get,
-  HedgerowService.method.keys,
-  HedgerowService.method.list,
-  HedgerowService.method.send,
-  HedgerowService.method.sendToOwner,
-  HedgerowService.method.sendToOwnerOnce,
-]);
-
 export interface UnaryCallOptions extends BatchableCallOptions {
   /** The address of the call's only attempt, which gets the whole timeout. Default: the call is retried. */
   readonly onlyAt?: string;
@@ -104,7 +86,7 @@ export class Calls {
   readonly watches: WatchOpener;
   readonly #shared: SharedCallParts;
   readonly addresses: NodeAddresses;
-  readonly #limiters: ReadonlyMap<DescMethodUnary, CallLimiter>;
+  readonly #limiters: CallLimiters;
   /** null before the first watch of a key. */
   #positionReads: PositionReads | null = null;
   readonly #sender: AttemptSender;
@@ -126,10 +108,7 @@ export class Calls {
     const { clock } = runtime;
     this.#shared = { addresses, logTime, requests, feeds };
     this.addresses = addresses;
-    const { signal } = new AbortController(); // a queued call notices the shutdown when it gets a slot
-    this.#limiters = new Map(
-      [...LIMITED].map((method) => [method, new CallLimiter(clock, signal)]),
-    );
+    this.#limiters = new CallLimiters(clock);
     const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
     const retrier = new Retrier(options, runtime, addresses, sender);
     this.#sender = sender;
@@ -157,13 +136,13 @@ export class Calls {
   ): Promise<MessageShape<O>> {
     const request = this.#withId(method, create(method.input, given));
     if (options.onlyAt) return this.#attemptOnce(options.onlyAt, method, request, options);
-    return this.#call(method, options, (send) => send(request), !isFromHandler(request));
+    return this.#call(method, request, options, (send) => send(request));
   }
 
   /** Reads versions page by page, unless the caller asks for single pages. */
   get(given: MessageInitShape<typeof GetRequestSchema>, options: CallOptions) {
     const request = create(GetRequestSchema, given);
-    return this.#call(HedgerowService.method.get, options, (send) =>
+    return this.#call(HedgerowService.method.get, request, options, (send) =>
       needsPages(request) ? wholeHistory(request, send) : send(request),
     );
   }
@@ -228,14 +207,14 @@ export class Calls {
     }
   }
 
-  /** Calls `make` when the method's limiter admits it. All requests that it sends by `send` have one deadline. */
+  /** Calls `make` when the limiter of its `first` request admits it. All requests that it sends by `send` have one deadline. */
   async #call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
+    first: MessageShape<I>,
     options: CallOptions,
     make: (
       send: (request: MessageShape<I>) => Promise<MessageShape<O>>,
     ) => Promise<MessageShape<O>>,
-    isLimited = true,
   ): Promise<MessageShape<O>> {
     using operation = this.#begin(method.name, options, this.options.timeoutMs);
     const send = (request: MessageShape<I>) =>
@@ -243,7 +222,7 @@ export class Calls {
         ? this.#write(method, request, options, operation)
         : this.#send(method, request, options, operation);
     const call = () => make(send);
-    const limiter = isLimited ? this.#limiters.get(method) : undefined;
+    const limiter = this.#limiters.limiterOf(method, first);
     // A token function or interceptor may read the caller's context.
     return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
   }
@@ -403,12 +382,4 @@ export class Calls {
   #withId<T extends Message>(method: DescMethodUnary, request: T): T {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
-}
-
-/** Whether a key's handler sends this message. It must not queue behind calls that may be waiting for that handler. */
-function isFromHandler(request: Message): boolean {
-  const isToOwner =
-    isMessage(request, SendToOwnerRequestSchema) ||
-    isMessage(request, SendToOwnerOnceRequestSchema);
-  return isToOwner && Boolean(request.callers);
 }

@@ -153,6 +153,29 @@ describe("calls", () => {
     expect(new Set(codes)).toEqual(new Set(["canceled"]));
     expect(sent).toEqual({ Put: 1_024, AcquireSemaphore: 1 });
   });
+
+  test.each([
+    ["of two services wait apart", (n: number) => (n < 1_030 ? `down/a/${n}` : "well/1"), 1_025],
+    ["with ever new beginnings still have a limit", (n: number) => `${n}/a`, 1_040],
+  ])("messages to the keys %s", async (_, keyOf, expected) => {
+    let sent = 0;
+    const client = createClient({
+      addresses: NOBODY,
+      timeoutMs: 30_000,
+      fetch: (_url, { signal }) => {
+        sent++;
+        return new Promise((_, reject) => signal?.addEventListener("abort", reject));
+      },
+    });
+    const caller = new AbortController();
+    const calls = Array.from({ length: expected + 6 }, (_, n) =>
+      failureOf(client.sendToOwner({ key: keyOf(n) }, { signal: caller.signal })),
+    );
+    await until("the messages are sent", () => sent >= expected, 20_000);
+    caller.abort();
+    await Promise.all(calls);
+    expect(sent).toBe(expected);
+  });
 });
 
 describe("errors", () => {

@@ -129,7 +129,11 @@ async function storeBacklog({ url }: Node, pool: SQL): Promise<void> {
   await pool`SELECT count(call_orders('orders/' || n, '0')) FROM generate_series(1, ${BACKLOG}::integer) AS n`;
 }
 
-function causeTrouble(trouble: Trouble, urls: string[], resources: AsyncDisposableStack): Subprocess[] {
+function causeTrouble(
+  trouble: Trouble,
+  urls: string[],
+  resources: AsyncDisposableStack,
+): Subprocess[] {
   const children = [startTroubled("callers", urls)];
   const startWorker = () =>
     children.push(startTroubled(trouble, [urls[children.length % urls.length] as string]));
@@ -142,7 +146,10 @@ function causeTrouble(trouble: Trouble, urls: string[], resources: AsyncDisposab
   return children;
 }
 
-async function sumOver(nodes: readonly Node[], read: (node: Node) => Promise<number>): Promise<number> {
+async function sumOver(
+  nodes: readonly Node[],
+  read: (node: Node) => Promise<number>,
+): Promise<number> {
   return (await Promise.all(nodes.map(read))).reduce((sum, each) => sum + each);
 }
 

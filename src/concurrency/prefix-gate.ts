@@ -27,11 +27,20 @@ export interface PrefixCall {
 /** A call that counts at a gate until it is disposed. */
 export class PrefixAdmission implements Disposable {
   #holders = 1;
+  #bytes = 0;
 
+  /** `count` gets each change of the call's bytes, and whether the call has ended. */
   constructor(
     readonly since: number,
-    private readonly leave: () => void,
+    private readonly count: (bytes: number, hasEnded: boolean) => void,
   ) {}
+
+  /** Counts these bytes for the call from now on, even beyond the limit. */
+  resize(bytes: number): void {
+    if (this.#holders === 0) return;
+    this.count(bytes - this.#bytes, false);
+    this.#bytes = bytes;
+  }
 
   /** Makes the call count until one more disposal, as for a handler that may outlast its sender. */
   retain(): void {
@@ -39,7 +48,7 @@ export class PrefixAdmission implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (--this.#holders === 0) this.leave();
+    if (--this.#holders === 0) this.count(-this.#bytes, true);
   }
 }
 
@@ -62,6 +71,8 @@ export class PrefixGate {
     private readonly clock: Clock,
     private readonly maxCalls = Infinity,
     private readonly maxBytes = (): number => Infinity,
+    /** The fix in the error for too many bytes. */
+    private readonly bytesFix = "raise the container's memory limit",
   ) {}
 
   /** Throws `overloaded`. */
@@ -70,36 +81,38 @@ export class PrefixGate {
     const name = `${depth} ${prefix}`;
     const share = this.#shares.get(name) ?? { calls: new Set(), bytes: 0 };
     if (!isWithinShare(share.calls.size, this.#calls, this.maxCalls))
-      throw this.#overloadedError(call, share, "maxCalls (--max-calls)");
+      throw this.#overloadedError(call, share, "raise maxCalls (--max-calls)");
     if (!isWithinShare(share.bytes, this.#bytes, this.maxBytes()))
-      throw this.#overloadedError(call, share, "the container's memory limit");
-    const admission = new PrefixAdmission(this.clock.now(), () => {
+      throw this.#overloadedError(call, share, this.bytesFix);
+    const admission = new PrefixAdmission(this.clock.now(), (change, hasEnded) => {
+      share.bytes += change;
+      this.#bytes += change;
+      if (!hasEnded) return;
+      this.#calls--;
       share.calls.delete(admission);
-      this.#count(share, -1, -bytes);
       if (share.calls.size === 0) this.#shares.delete(name);
     });
     this.#shares.set(name, share);
     share.calls.add(admission);
-    this.#count(share, 1, bytes);
+    this.#calls++;
+    admission.resize(bytes);
     return admission;
-  }
-
-  #count(share: Share, calls: number, bytes: number): void {
-    share.bytes += bytes;
-    this.#calls += calls;
-    this.#bytes += bytes;
   }
 
   /**
    * The delay is the age of the oldest call. So the callers of a busy service return soon, and the thousands that wait
    * for a stopped one do not take the node's CPU time with their retries.
    */
-  #overloadedError({ prefix, timeoutMs }: PrefixCall, share: Share, limit: string): HedgerowError {
+  #overloadedError(
+    { prefix, timeoutMs }: PrefixCall,
+    share: Share,
+    lastFix: string,
+  ): HedgerowError {
     const now = this.clock.now();
     const ageMs = now - (share.calls.values().next().value?.since ?? now);
     const retryDelayMs = Math.ceil(Math.min(ageMs, timeoutMs / 2, MAX_RETRY_DELAY_MS));
     const problem = `${share.calls.size} calls for ${JSON.stringify(prefix)} are in progress here already`;
-    const fix = `try again later, see whether its service is down or hangs, or raise ${limit}`;
+    const fix = `try again later, see whether its service is down or hangs, or ${lastFix}`;
     return new HedgerowError("overloaded", `${problem}: ${fix}`, { retryDelayMs });
   }
 }

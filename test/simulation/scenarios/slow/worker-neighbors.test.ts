@@ -148,6 +148,21 @@ test("handlers that ignore their signals take only their prefix's share of the o
   expect(outcomes).toEqual([expect.stringMatching(/^overloaded: \d+ calls for "orders\/" /)]);
 });
 
+test("handlers that ignore their signals hold a limited size of states at their owner", () => {
+  const story = new NeighborStory(1);
+  const state = JSON.stringify({ text: "x".repeat(60_000) });
+  for (let n = 0; n < 1_400; n++)
+    story.cluster.database.insertLogRow(ORDERS + n, `state-${n}`, state, "elsewhere:1");
+  story.onOrder = () => NEVER;
+  story.startOrderWorkers(4);
+  for (let first = 0; first < 1_400; first += 200) {
+    story.callOrders(200, 500, first);
+    story.pass(600);
+  }
+  expect(story.orders.begun).toBeWithin(1_000, 1_300);
+  story.timeGames(1);
+});
+
 test("messages behind alarms without a slot keep out none of another prefix", () => {
   const story = new NeighborStory(1);
   story.onOrder = () => NEVER;

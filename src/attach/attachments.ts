@@ -99,7 +99,8 @@ export class Attachments {
     if (node === null) throw usageError("the attachment is malformed: send the id from Attach");
     if (node === address) return undefined;
     const problem = `the process is attached to ${node}, but its call reached ${address}`;
-    const fix = "attach to the address of one node, not of a load balancer or a Kubernetes Service";
+    const fix =
+      "attach to the address of one node, not of a load balancer or a Kubernetes Service, or give all nodes --workers";
     throw new HedgerowError("wrong_node", `${problem}: ${fix}`);
   }
 

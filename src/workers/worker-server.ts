@@ -18,6 +18,7 @@ import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
+import { sidecarWorkError } from "./older-clients.ts";
 import type { Worker } from "./worker.ts";
 import { WorkerDirectory } from "./worker-directory.ts";
 import { signatureOf } from "./worker-group.ts";
@@ -56,6 +57,8 @@ export class WorkerServer extends AttachServer {
   readonly placement: WorkerPlacement;
   readonly routes: readonly PeerRoute[];
   readonly streamRoutes: readonly StreamRoute[];
+  /** The attachments before their first renewal whose program awaits `attach`, and so can get a refusal. */
+  readonly #awaited = new WeakSet<Attachment>();
 
   /** Throws `not_supported` if keys have no owners. */
   constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
@@ -122,6 +125,8 @@ export class WorkerServer extends AttachServer {
     if (scope !== undefined) checkWorkerShare(scope, [...this.home.all()], MAX_WORKERS);
     const response = super.attach(request);
     this.home.add(this.attachments.get(response.attachment ?? ""), handlers, scope?.name ?? null);
+    if (request.allowsUnserved !== true)
+      this.#awaited.add(this.attachments.get(response.attachment ?? ""));
     return { ...response, isWorker: true };
   }
 
@@ -138,6 +143,9 @@ export class WorkerServer extends AttachServer {
     const attachment = this.attachments.get(request.attachment);
     const worker = this.home.workerOf(attachment) as Worker;
     const { takesSteps } = worker;
+    const refusal = sidecarWorkError(request.roles, attachment.stateHandlers.prefixes.length > 0);
+    if (refusal !== null && this.#awaited.has(attachment)) throw refusal;
+    this.#awaited.delete(attachment);
     attachment.renew(request.sequence, { ...attachment.roles, owns: request.roles?.owns === true });
     if (request.taskFailures !== undefined)
       attachment.countTaskFailures(request.taskFailures, this.taskFailures);
@@ -155,6 +163,7 @@ export class WorkerServer extends AttachServer {
       leaderLease: durationFromMs(0),
       renewAfter: durationFromMs(Math.floor(Math.max(minMs, forMs / RENEWALS_PER_GRANT))),
       leader: this.node.leader ?? "",
+      ...(refusal !== null && { unserved: refusal.message }),
       ...(unserved !== null && {
         unserved: worker.scope === null ? unserved.message : withoutForeignParts(unserved),
       }),

@@ -9,6 +9,7 @@ import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
 import { MemberObservers } from "../../portable/member-observers.ts";
+import { needsSidecarError } from "../../portable/needs-sidecar.ts";
 import { OwnedObservers } from "../../portable/owned-observers.ts";
 import type { ProgramWaits } from "../../portable/program-waits.ts";
 import type { ProgramWork } from "../../portable/program-work.ts";
@@ -22,13 +23,7 @@ import type { AttachmentCalls } from "./attachment-calls.ts";
 import { DeliveryRunner, type MemberHandlers } from "./delivery-runner.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
-import {
-  OfferedRoles,
-  roleError,
-  type RoleName,
-  sidecarHandlerOf,
-  workerError,
-} from "./offered-roles.ts";
+import { OfferedRoles, roleError, type RoleName, sidecarHandlerOf } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
 import { ProcessReadiness } from "./process-readiness.ts";
 import { type Reconnect, WorkerRetries } from "./worker-retries.ts";
@@ -163,7 +158,7 @@ export class AttachedMember {
   }
 
   get isLeader(): boolean {
-    const warning = this.node?.isWorker ? workerError("isLeader").message : undefined;
+    const warning = this.node?.isWorker ? needsSidecarError("isLeader").message : undefined;
     this.#roles.warnUnlessOffered("leads", warning);
     return this.#held(LEADERSHIP) !== null;
   }

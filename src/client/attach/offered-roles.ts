@@ -1,6 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { needsSidecarError } from "../../portable/needs-sidecar.ts";
 import type { RenewalRoles } from "./attachment-renewer.ts";
 import type { MemberHandlers } from "./delivery-runner.ts";
 
@@ -68,7 +69,7 @@ export class OfferedRoles {
   unsupportedError(node: AttachResponse): HedgerowError | null {
     if (node.isWorker) {
       const work = sidecarHandlerOf(this.handlers) ?? this.#sidecarTask;
-      return work === undefined ? null : workerError(`attach: ${work}`);
+      return work === undefined ? null : needsSidecarError(`attach: ${work}`);
     }
     const roles = ["leads", "owns"] as const;
     const role = roles.find((each) => this.#users[each] > 0 && !supports(node, each));
@@ -113,19 +114,13 @@ export function roleError(
   node: AttachResponse,
   role: RoleName,
 ): HedgerowError | null {
-  if (node.isWorker) return workerError(what);
+  if (node.isWorker) return needsSidecarError(what);
   return supports(node, role) ? null : unsupportedRoleError(what, role);
 }
 
 /** Names a handler that a worker cannot have; undefined if there is none. */
 export function sidecarHandlerOf(handlers: MemberHandlers): string | undefined {
   return SIDECAR_HANDLERS.find((name) => handlers[name] !== undefined);
-}
-
-export function workerError(what: string): HedgerowError {
-  const problem = `${what} needs a sidecar, but the nodes have --workers`;
-  const fix = "use actors, whileLocked or topics, or attach to a node beside this process";
-  return new HedgerowError("not_supported", `${problem}: ${fix}`);
 }
 
 function leaderHandlersOf({ onSend, onStream }: MemberHandlers): number {

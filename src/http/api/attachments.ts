@@ -15,6 +15,7 @@ import { mayServe, type WorkerScope } from "../../workers/worker-scopes.ts";
 import type { RevocableCalls } from "../access/revocable-calls.ts";
 import type { Scope } from "../access/scope.ts";
 import type { CallContext } from "../connect/call-context.ts";
+import { refuseOlderGoClient } from "../../workers/older-clients.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 import { withHeartbeats } from "../feed/heartbeats.ts";
 
@@ -39,6 +40,7 @@ export function attachmentRoutes(
     serve(method.attach, async (request, call) => {
       const server = serverOf(parts);
       const scope = scopeOf(method.attach, request, call);
+      if (parts.workers !== null) refuseOlderGoClient(request, call.headers);
       await server.learnPrefixes(request, call);
       return parts.workers?.attach(request, scope) ?? server.attach(request);
     }),
@@ -129,6 +131,6 @@ function narrowedError(): HedgerowError {
 function serverOf({ attachServer }: ClientParts): AttachServer {
   if (attachServer !== null) return attachServer;
   const message =
-    "this node accepts no attached processes: start it with `hedgerow serve --attach`, or for actors with `--state-prefix PREFIX`";
+    "this node accepts no attached processes: start it with `hedgerow serve --attach`, or for actors with `--state-prefix PREFIX`, and behind a load balancer also with `--workers`";
   throw new HedgerowError("not_supported", message);
 }

@@ -1,0 +1,76 @@
+// The attached processes of older releases, at a node of today with --workers.
+import { describe, expect, test } from "bun:test";
+import { connect, textOf } from "../../../src/client/node.ts";
+import { Driver } from "../../interop/client-trial/driver.ts";
+import { BRIEF_PREFIXES, PREFIX } from "../../interop/state-trial/drivers.ts";
+import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
+import { LONG } from "../../kit/long.ts";
+import { LAST_RELEASE, type Release, RELEASE_FAB46E51 } from "../../kit/released.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
+import { until } from "../../kit/wait.ts";
+import { releasedDrivers } from "./drivers.ts";
+
+const TIMEOUT_MS = 300_000;
+const PREFIX_FLAGS = [PREFIX, ...BRIEF_PREFIXES].flatMap((each) => ["--state-prefix", each]);
+
+type Service = Driver<{ readonly event: string; readonly message?: string }>;
+
+/** Starts a node, and returns a function for each language that starts the release's driver of this trial. */
+async function setUp(release: Release, trial: "attach-trial" | "state-trial") {
+  const folder = await temporaryFolder();
+  const flags = ["--workers", "--shards", "7", "--lease", "60s", ...PREFIX_FLAGS];
+  const node = await serve(folder, flags);
+  const proxy = await TcpProxy.before(new URL(node.url).host);
+  atEnd(() => proxy[Symbol.asyncDispose]());
+  const starters = (await releasedDrivers(release, trial, folder)).map(([name, command]) => () => {
+    const service: Service = new Driver(command, name, [proxy]);
+    atEnd(() => service[Symbol.asyncDispose]());
+    return service;
+  });
+  return { node, starters };
+}
+
+async function expectRefusal(service: Service, text: string): Promise<void> {
+  await until(`${service.name} has ended`, () => !service.running || service.events.length > 0);
+  expect(service.events).toEqual([]);
+  await until(`${service.name} has logged its error`, () => service.report.includes("--workers"));
+  expect(service.report).toContain(text);
+}
+
+describe.each(LONG ? [RELEASE_FAB46E51, LAST_RELEASE] : [LAST_RELEASE])("$name", (release) => {
+  test(
+    "Node and Python run calls and alarms as workers, and Go is told to update",
+    async () => {
+      const { node, starters } = await setUp(release, "state-trial");
+      await using cluster = connect(node.url, { timeoutMs: 60_000 });
+      const order = { id: "m", verb: "set", delayMs: 0, waitMs: 0, next: "write", nextWaitMs: 0 };
+      for (const start of starters) {
+        const service = start();
+        if (service.name === "Go") {
+          await expectRefusal(service, "update it to 0.11.0");
+          continue;
+        }
+        await until(`${service.name} has attached`, () => service.events.length > 0);
+        const key = PREFIX + service.name;
+        const reply = await cluster.sendToOwner(key, JSON.stringify(order));
+        expect(textOf(reply)).toBe(`${service.name}#1`);
+        await until("the alarm's step is stored", async () =>
+          (await cluster.get(key))[0]?.value.includes(`${service.name}#2`),
+        );
+        service.signal("SIGTERM");
+        expect(await service.exited(), service.report).toBe(0);
+      }
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "a process with the handlers of a sidecar fails to attach, and is told why",
+    async () => {
+      const { starters } = await setUp(release, "attach-trial");
+      for (const start of starters) await expectRefusal(start(), "onSend needs a sidecar");
+    },
+    TIMEOUT_MS,
+  );
+});

@@ -125,6 +125,21 @@ test("with five times more alarms than fit into memory, each rings on time, and 
   });
 });
 
+test("the due alarms of a service that is down displace none of another prefix, and cause no further scan", () => {
+  const story = new ScaleStory();
+  story.handlerMs = (key) => (key.startsWith("games/") ? null : 0);
+  for (const key of story.keys("games/", 500)) story.insert(key, { at: story.wallMs });
+  const [orders, at] = [story.keys("orders/", 30), story.wallMs + 20_000];
+  for (const key of orders) story.insert(key, { at });
+  story.lead({ maxBytes: SMALL_BYTES });
+  story.pass(1_000);
+  const { pages } = story;
+  story.untilRung(orders, 20_000);
+  expect(Math.max(...story.rings.map((ring) => ring.at - at))).toBeLessThan(50);
+  expect(story.warningsOf("cannot keep all alarms in memory")).toEqual([{ prefix: "games/" }]);
+  expect(story.pages).toBe(pages);
+});
+
 test("more alarms of one time than fit into memory all ring", () => {
   const story = new ScaleStory();
   const keys = story.keys("games/", 500);

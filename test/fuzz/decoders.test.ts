@@ -39,6 +39,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "client/claims/claim-renewals.ts": "renewal-responses.test.ts",
   "client/client-options.ts": CHECKED_ADDRESS,
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",
+  "client/transport/call-limiters.ts":
+    "matches the start of the program's own key with one pattern",
   "client/transport/connection.ts": "client-answers.test.ts",
   "client/transport/idle-timeout.ts": CHECKED_ADDRESS,
   "client/transport/response-decoder.ts": "client-answers.test.ts",

@@ -164,7 +164,9 @@ export class Worker {
     else if (this.phase === "withdrawn" || isClosing) return { end: RunStepEnd.INTERRUPTED };
     // The end of `asyncio.run` cancels the renewals too, so the process detaches with its role.
     else if (isAttempt && attachment.detachedAt !== null) end = crash;
-    else if (hasLapsed() && !hasExited) return { end: RunStepEnd.LAPSED, failure };
+    // The attachment may end before that renewal arrives, at a detach or at the home's stop.
+    else if ((hasLapsed() || (wasInterrupted && !isAttempt)) && !hasExited)
+      return { end: RunStepEnd.LAPSED, failure };
 
     // A handler that obeys its signal reports a failure, too.
     if (!signal.aborted) {

@@ -27,7 +27,7 @@ export const FAILED_SEEDS = {
   topicRestarts: [],
   topics: [],
   workerLedgers: [],
-  workerRollouts: [],
+  workerRollouts: [87],
   workerSteps: [],
   workerTroubles: [],
 } satisfies Record<string, number[]>;

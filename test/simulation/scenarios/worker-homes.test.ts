@@ -170,6 +170,15 @@ test("a worker that renews but cannot open a stream loses its grant, since it wo
   expect(story.value(reply)).toBe("1");
 });
 
+test("if a closing worker's detach overtakes the renewal that drops its role, the interrupted message runs again", () => {
+  const story = new HomeStory();
+  const reply = story.begin(untilAborted);
+  spyOn(story.worker.link, "renewAttachment").mockReturnValue(new Promise(() => {}));
+  story.startWorker();
+  void story.worker.close();
+  expect([story.value(reply), story.times.begun.length]).toEqual(["1", 2]);
+});
+
 test("a stopping home lets a quick step end, even if the worker renews after the home's session has ended", () => {
   const story = new HomeStory();
   const reply = story.begin(() => story.sleep(450));

@@ -15,7 +15,7 @@ const KEYS: readonly string[] = Array.from({ length: 24 }, (_, i) => `${PREFIX}$
 const PAUSE_MS = 25;
 /** Maximum milliseconds of a handler. Most end within the half second that a stop gives them, and the others run again. */
 const WORK_MS = { quick: 100, slow: 900 } as const;
-/** Milliseconds for which a new worker runs before a rollout ends it. An earlier end would count as a crash. */
+/** Milliseconds of an attachment after which its close no longer counts as a crash. */
 const MIN_LIFE_MS = 3_100;
 
 export interface RolloutRun {
@@ -63,6 +63,10 @@ class RolloutStory extends WorkerStory {
   readonly #calls = new Map<Promise<void>, SimulatedNode>();
   /** The node that is about to stop. Its callers have gone to other nodes. */
   #leaving: SimulatedNode | null = null;
+  /** Each worker's newest attachment, with the time at which it was first seen. */
+  readonly #attachments = new Map<SimulatedWorker, { id: string | null; since: number }>();
+  /** The keys whose step was ended by a worker that closed soon after it had attached. That counts as a crash. */
+  readonly #excused = new Set<string>();
   #isDone = false;
 
   constructor(seed: number, { clockOf }: LeftoverChecker) {
@@ -71,6 +75,11 @@ class RolloutStory extends WorkerStory {
 
   sendUntilDone(): void {
     if (this.#isDone) return;
+    for (const worker of this.fleet.running) {
+      const id = worker.member.attachmentId;
+      if (id !== this.#attachments.get(worker)?.id)
+        this.#attachments.set(worker, { id, since: this.#attachments.has(worker) ? this.now : 0 });
+    }
     const from = this.#prng.pick(this.running.filter((node) => node !== this.#leaving));
     const call = this.#call(from).finally(() => this.#calls.delete(call));
     this.#calls.set(call, from);
@@ -128,12 +137,14 @@ class RolloutStory extends WorkerStory {
     }
   }
 
-  #stepsOf({ machine }: SimulatedWorker, version: number): KeyStateRunner {
+  #stepsOf(worker: SimulatedWorker, version: number): KeyStateRunner {
     const prng = this.#prng;
-    const work = async ({ signal }: KeyStep<null>) => {
+    const work = async ({ key, signal }: KeyStep<null>) => {
       const ms = prng.between(0, WORK_MS[prng.chance(0.8) ? "quick" : "slow"]);
-      await sleep(machine, ms, signal).catch((error: unknown) => {
+      await sleep(worker.machine, ms, signal).catch((error: unknown) => {
         this.counts.interrupted++;
+        const ageMs = this.now - (this.#attachments.get(worker)?.since ?? 0);
+        if (!worker.isRunning && ageMs < MIN_LIFE_MS) this.#excused.add(key);
         throw error;
       });
     };
@@ -148,7 +159,7 @@ class RolloutStory extends WorkerStory {
       },
       onAlarm: async (game: Game, step: KeyStep<null>) => {
         const { key, attempt } = step;
-        if (attempt > 1)
+        if (attempt > 1 && !this.#excused.has(key))
           this.failures.push(`48 charged: attempt ${attempt} of ${key} at ${this.now.toFixed(1)}`);
         this.counts.alarms++;
         game.rings++;

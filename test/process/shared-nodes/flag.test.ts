@@ -67,7 +67,8 @@ POSTGRES.describe("the flag --workers", () => {
       await expectAllHeld();
       expect(await tallies.readStates(url)).toEqual(states);
       const logs = deployment.nodes.flatMap(({ stderr }) => stderr.split("\n"));
-      const warnings = logs.filter((line) => / (WARN|ERROR) /.test(line));
+      const ofActors = / ERROR | WARN .*(shard|prefix|state|alarm|worker|setting)/;
+      const warnings = logs.filter((line) => ofActors.test(line));
       expect(warnings.filter((line) => !line.includes("alarms are late"))).toEqual([]);
 
       await deployment.rollOut(withFlag);

@@ -30,7 +30,7 @@ const BLOCKED_MS = 1_000;
  */
 const MAX_WAIT_MS = 5_000;
 
-/** Limit of the states and messages of all attempts that hold slots. Only the thousands of attempts of workers reach it. */
+/** Limit of the states and messages of all attempts that hold slots. The thousands of attempts of workers reach it even with small states. */
 const MAX_BYTES = 48 * 1024 * 1024;
 /** Maximum keys of a prefix that are being read or wait for a slot. Each holds its state, which no slot counts yet. */
 const MAX_WITHOUT_SLOT = MAX_CONCURRENT_ALARMS;

@@ -1,3 +1,4 @@
+import type { RunningAttempt } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { RunStepEnd, WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
@@ -47,18 +48,24 @@ export class HomeCalls {
    * Runs a step at a home. Resolves only when the handler has ended or has had its signal, so the key's turn lasts that
    * long. Returns null if the home has certainly not got the step.
    */
-  async run(home: string, call: StepCall, signal: AbortSignal): Promise<StepResult | null> {
+  async run(
+    home: string,
+    call: StepCall,
+    signal: AbortSignal,
+    attempt?: RunningAttempt,
+  ): Promise<StepResult | null> {
     const { self } = this.options;
     const result =
       home === self
         ? await this.options.home.run(call, signal)
-        : await this.#runRemote(home, call, signal);
-    if (result?.mayRunMs) await this.awaitSignal(result.mayRunMs);
+        : await this.#runRemote(home, call, signal, attempt);
+    if (result?.mayRunMs) await this.awaitSignal(result.mayRunMs, attempt);
     return result;
   }
 
-  /** Keeps the key's turn while a handler without a result may still lack its signal. */
-  awaitSignal(mayRunMs: number): Promise<void> {
+  /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
+  awaitSignal(mayRunMs: number, attempt: RunningAttempt | undefined): Promise<void> {
+    attempt?.restartTimeout(mayRunMs);
     return sleep(this.options.clock, mayRunMs);
   }
 
@@ -92,6 +99,7 @@ export class HomeCalls {
     home: string,
     request: StepCall,
     signal: AbortSignal,
+    attempt: RunningAttempt | undefined,
   ): Promise<StepResult | null> {
     const { peers, clock, leaseMs, directory } = this.options;
     const node = directory.reached(home);
@@ -113,6 +121,7 @@ export class HomeCalls {
         void this.cancel(step);
         await this.awaitSignal(
           Math.max(0, node.respondedAt + LOST_HOME_LEASES * leaseMs - clock.now()),
+          attempt,
         );
       }
       return { end: RunStepEnd.INTERRUPTED };

@@ -85,6 +85,8 @@ export class WorkerDirectory {
   #publishedAt = -Infinity;
   #publication: Timer | null = null;
   #tick: Timer | null;
+  #tickedAt = Infinity;
+  #resumedAt = -Infinity;
 
   constructor(private readonly options: WorkerDirectoryOptions) {
     this.changed = new ConditionVariable(options.clock);
@@ -113,6 +115,11 @@ export class WorkerDirectory {
     return absent.flatMap(([at, { cause, since }]) =>
       cause !== "no-flag" && since <= before ? at : [],
     );
+  }
+
+  /** End of this node's last pause that was long enough to put it out of the other nodes' reach. */
+  get resumedAt(): number {
+    return this.#resumedAt;
   }
 
   groupsOf(prefix: string): readonly WorkerGroup[] {
@@ -184,6 +191,8 @@ export class WorkerDirectory {
     const { clock, self, leaseMs, members } = this.options;
     this.#tick = clock.schedule(SYNC_SHARE * leaseMs, () => this.#onTick());
     const now = clock.now();
+    if (now - this.#tickedAt >= this.#silenceMs) this.#resumedAt = now;
+    this.#tickedAt = now;
     for (const [address, { askedAt }] of this.#listings)
       if (now - askedAt >= this.#silenceMs) this.#lose(address);
     for (const [signature, { until }] of this.#leaving)

@@ -19,6 +19,8 @@ interface WorkerHomeOptions {
   readonly handlerFailures: HandlerFailures;
   /** Whether this node would notice it if the node at this address fell silent. */
   readonly isInReach: (address: string) => boolean;
+  /** See `WorkerDirectory.resumedAt`. */
+  readonly resumedAt: () => number;
 }
 
 /** A step of another node. */
@@ -67,12 +69,12 @@ export class WorkerHome {
   }
 
   add(attachment: Attachment, handlers: readonly StateHandler[], scope: string | null): void {
-    const { runtime, shards: shard, handlerFailures } = this.options;
+    const { runtime, shards: shard, handlerFailures, resumedAt } = this.options;
     const { clock, random } = runtime;
     let id: number;
     do id = Math.floor(random.next() * 2 ** 32);
     while (this.#byId.has(id));
-    const worker = new Worker({ clock, id, attachment, scope, shard, handlerFailures });
+    const worker = new Worker({ clock, id, attachment, scope, shard, handlerFailures, resumedAt });
     const signature = signatureOf(handlers);
     const pool = this.#pools.get(signature) ?? new WorkerPool(clock, handlers);
     this.#pools.set(signature, pool);

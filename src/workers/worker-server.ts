@@ -72,6 +72,7 @@ export class WorkerServer extends AttachServer {
       shards: sharding?.shards ?? 0,
       handlerFailures: this.handlerFailures,
       isInReach: (address) => directory.reached(address) !== undefined,
+      resumedAt: () => directory.resumedAt,
     });
     const directory: WorkerDirectory = new WorkerDirectory({
       ...shared,

@@ -23,7 +23,7 @@ import { DECIDING_WAIT_MS } from "./worker-pool.ts";
 
 /** Milliseconds for which an attempt waits for a worker. It then stays due, and does not count. */
 const ATTEMPT_WAIT_MS = 5_000;
-/** Milliseconds for which an attempt waits at one home for a slot. The owner then looks at the other homes again. */
+/** Milliseconds for which an attempt waits at one home for a slot. The owner then tries the other homes again. */
 const SLOT_WAIT_MS = 1_000;
 /** Milliseconds until a step is offered again to the workers that have skipped it. */
 const SKIPPED_PAUSE_MS = 25;
@@ -123,7 +123,8 @@ export class WorkerSteps implements StepRunner {
       throw new HedgerowError("moved", "sendToOwner: another worker has got the key: try again");
 
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
-    const result = await homes.run(home, this.#callOf(step, worker.id, slotWaitMs), signal);
+    const call = this.#callOf(step, worker.id, slotWaitMs);
+    const result = await homes.run(home, call, signal, request.attempt);
     const isBusy = result?.end === RunStepEnd.BUSY;
     if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
       return stepOutcomeOf(result, request, context, handlers);

@@ -17,6 +17,10 @@ export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
 const INTERRUPTED_MS = 1_000;
 /** Share of the lease after which a worker without a stream loses its grant, since no cancellation reaches its steps. */
 const NO_STREAM_SHARE = 0.4;
+/** Share of the lease below which a granted time shows that the home's session is about to expire. */
+const SHORT_GRANT_SHARE = 0.25;
+/** Leases after a home's pause within which an abandoned attachment expires. A queued renewal may first extend it. */
+const AFTER_PAUSE_LEASES = 1.25;
 
 interface WorkerOptions {
   readonly clock: Clock;
@@ -26,6 +30,8 @@ interface WorkerOptions {
   /** The number of the shard of its grant, which no key has. */
   readonly shard: number;
   readonly handlerFailures: HandlerFailures;
+  /** See `WorkerDirectory.resumedAt`. */
+  readonly resumedAt: () => number;
 }
 
 type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
@@ -44,6 +50,8 @@ export class Worker {
   readonly open = { steps: 0, attempts: 0 };
   /** The number of steps that had no result when the attachment ended; null while it is live. */
   #openAtEnd: number | null = null;
+  /** When the home last granted a short time, since it could not renew its session. */
+  #shortGrantAt = -Infinity;
   readonly #changed: ConditionVariable;
 
   constructor(private readonly options: WorkerOptions) {
@@ -67,6 +75,7 @@ export class Worker {
     const closedMs = this.options.clock.now() - (outbox.streamClosedAt ?? Infinity);
     const hasLostStream = closedMs > NO_STREAM_SHARE * leaseMs;
     const isWanted = this.phase !== "withdrawn" && roles.owns && !hasLostStream;
+    if (forMs < SHORT_GRANT_SHARE * leaseMs) this.#shortGrantAt = this.options.clock.now();
     const tokens = this.grant.renew(request, isWanted ? forMs : 0);
     this.#changed.wakeAll();
     return tokens;
@@ -139,10 +148,22 @@ export class Worker {
       case "lost":
         if (this.phase !== "serving")
           return { end: RunStepEnd.INTERRUPTED, mayRunMs: this.grant.openForMs };
+        if (this.#hasHomePaused) return { end: RunStepEnd.INTERRUPTED };
         return { end: stopsInOrder(this.attachment) ? RunStepEnd.INTERRUPTED : crash };
       case "failure":
         return await this.#resultOfFailure(call, outcome, { token, crash, signal });
     }
+  }
+
+  /** Whether a pause of the home explains the end of a grant, or of the attachment. */
+  get #hasHomePaused(): boolean {
+    const { clock, resumedAt } = this.options;
+    return clock.now() - resumedAt() < AFTER_PAUSE_LEASES * this.attachment.leaseMs;
+  }
+
+  /** Whether the expiry of the home's session explains the end of a grant. */
+  get #hasHadShortGrant(): boolean {
+    return this.options.clock.now() - this.#shortGrantAt < this.attachment.leaseMs;
   }
 
   async #resultOfFailure(
@@ -166,7 +187,9 @@ export class Worker {
     else if (isAttempt && attachment.detachedAt !== null) end = crash;
     // The attachment may end before that renewal arrives, at a detach or at the home's stop.
     else if ((hasLapsed() || (wasInterrupted && !isAttempt)) && !hasExited)
-      return { end: RunStepEnd.LAPSED, failure };
+      return this.#hasHomePaused || this.#hasHadShortGrant
+        ? { end: RunStepEnd.INTERRUPTED }
+        : { end: RunStepEnd.LAPSED, failure };
 
     // A handler that obeys its signal reports a failure, too.
     if (!signal.aborted) {

@@ -9,7 +9,7 @@ import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { serverOf, WorkerStory } from "../workers/worker-story.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
-import { type Game, untilAborted } from "./step-story.ts";
+import { ALARM_TIMEOUT_MS, type Game, untilAborted } from "./step-story.ts";
 import { LEASE_MS } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
@@ -272,3 +272,43 @@ test("no node calls the address of an attachment's id that names no member, and 
   const called = calls.flatMap(({ mock }) => mock.calls.map(([address]) => address));
   expect(called).not.toContain(stranger);
 });
+
+/** Passes time until the first attempt of the key's alarm runs `work`. Later attempts succeed at once. */
+function beginAlarm(story: HomeStory, work: (step: KeyStep<null>) => unknown): void {
+  const { handlers } = story;
+  handlers.onAlarm = (step) => (handlers.attempts.length === 1 ? work(step) : undefined);
+  story.send(story.key, "alarm:0");
+  story.until("the alarm fires", 1_000, () => handlers.attempts.length > 0);
+}
+
+test("if a home is killed shortly before an attempt's timeout, the wait for its lease does not fail the attempt", () => {
+  const story = new HomeStory();
+  beginAlarm(story, untilAborted);
+  story.pass(ALARM_TIMEOUT_MS - 0.75 * LEASE_MS);
+  story.cluster.crash(story.home);
+  story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
+  expect(story.handlers.attempts).toEqual([1, 1]);
+});
+
+test("if a worker's grant ends because its home is cut off from the database, the attempt does not count", () => {
+  const story = new HomeStory();
+  beginAlarm(story, untilAborted);
+  story.cluster.storeFaults.cutOff = new Set([story.home.address]);
+  story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
+  expect(story.handlers.attempts).toEqual([1, 1]);
+});
+
+test.each([0.8, 1.05, 3])(
+  "if a home pauses for %d leases, the message for its own key runs again",
+  (leases) => {
+    const story = new HomeStory();
+    const { cluster, handlers, home, sender } = story;
+    handlers.beforeMessage = (step) =>
+      handlers.seen.length === 1 ? untilAborted(step) : undefined;
+    const reply = story.start(story.keyOf(home), "move", { from: sender, timeoutMs: 30_000 });
+    story.until("the handler begins", 1_000, () => handlers.seen.length > 0);
+    cluster.pause(home);
+    cluster.scheduler.after(leases * LEASE_MS, () => cluster.resume(home));
+    expect([story.value(reply), handlers.seen]).toEqual(["1", [0, 0]]);
+  },
+);

@@ -32,7 +32,7 @@ const TOKEN_LINES = `rw ${TOKENS.full},scope games ${TOKENS.games} rw:games/*,sc
 const LIMITS = ["--memory-limit", "512MiB", "--spill-memory", "128MiB"];
 const MANIFEST_LIMIT_MB = 536;
 const PHASE_MS = { warmUp: 3_000, usual: 6_000, ramp: 11_000, troubled: 20_000 };
-const GAP_MS = 50;
+const GAP_MS = 100;
 const ALARM_IN_MS = 200;
 /** Kubernetes waits at least 10 s before it restarts a container, so this is a service with five crashing pods. */
 const RESTART_MS = 2_000;

@@ -17,6 +17,7 @@ import { MAX_NAME_BYTES } from "../../limits.ts";
 import { CLIENT_METHODS as methods } from "../../rpc/client-services.ts";
 import { foreignPartsOf } from "../../rpc/foreign-parts.ts";
 import { pathOf } from "../../rpc/server.ts";
+import { SHARD_ROW_PREFIX } from "../../store/reserved-names.ts";
 import type { Permission, Scope } from "./scope.ts";
 
 type Methods = typeof methods;
@@ -40,8 +41,11 @@ const readsPrefix: Check<string> = (scope, prefix) => scope.prefixRefusal("read"
 const holdsLock: Check<string> = (scope, name) =>
   scope.mayWrite && name.startsWith(EPHEMERAL_LOCKS) ? null : lockRefusal(scope, "write", name);
 
+/** A worker fences a step's writes with its key's shard, which belongs to no scope. A fence only adds a condition. */
 const fences: Check<Fence | undefined> = (scope, fence, request) =>
-  fence === undefined ? null : holdsLock(scope, fence.name, request);
+  fence === undefined || fence.name.startsWith(SHARD_ROW_PREFIX)
+    ? null
+    : holdsLock(scope, fence.name, request);
 
 /** An attachment without actors could only use up the node's attachments. */
 const serves: Check<StateHandlers | undefined> = (scope, given, request) =>

@@ -268,6 +268,7 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 	var failure *Error
 	wasWorker := n.grants.attached().GetIsWorker()
 	if wasWorker {
+		request.WasWorker = &wasWorker
 		settings, failure = raceRequests(n.endpoints[0], slowOpeningTime, send, n.detachUnused)
 	} else {
 		settings, failure = send()

@@ -50,6 +50,8 @@ export class Attachment {
   readonly attachedAt: number;
   /** Time of the process's `Detach`; null without one. */
   detachedAt: number | null = null;
+  /** Whether the process is known to be older than this attachment, and so is not one that dies at its start. */
+  hasRunBefore = false;
   #roles = NO_ROLES;
   #hasHadRole = false;
   #sequence = 0n;

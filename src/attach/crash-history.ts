@@ -59,9 +59,10 @@ export function isStable({ attachedAt, renewedAt }: Lifetime): boolean {
 }
 
 /** Whether the process has given up its keys, and too late for a program that closes as it dies. */
-export function stopsInOrder({ roles, attachedAt, renewedAt, detachedAt }: Attachment): boolean {
+export function stopsInOrder(attachment: Attachment): boolean {
+  const { roles, attachedAt, renewedAt, detachedAt, hasRunBefore } = attachment;
   const gaveUpAt = roles.owns ? detachedAt : renewedAt;
-  return gaveUpAt !== null && gaveUpAt - attachedAt >= EARLY_DETACH_MS;
+  return gaveUpAt !== null && (hasRunBefore || gaveUpAt - attachedAt >= EARLY_DETACH_MS);
 }
 
 /** Whether the process offers to lead or to own keys, and is not stable yet. */

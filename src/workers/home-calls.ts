@@ -16,6 +16,8 @@ const { runStep, cancelStep } = WorkerService.method;
 /** Milliseconds until an unconfirmed cancellation is sent again. The pause doubles up to `CANCEL_PAUSE_SHARE` of a lease. */
 const CANCEL_AGAIN_MS = 100;
 const CANCEL_PAUSE_SHARE = 0.25;
+/** Maximum leases between two requests for a canceled step whose handler still runs. Thousands may ignore their signals. */
+const HUNG_PAUSE_LEASES = 4;
 /** Share of the lease after which a canceled step is given up, if its home says all that time that it does not have it. */
 const UNKNOWN_SHARE = 0.5;
 /** Leases after a home's last response within which its grants have ended. It may have renewed them a little later. */
@@ -59,12 +61,12 @@ export class HomeCalls {
       home === self
         ? await this.options.home.run(call, signal)
         : await this.#runRemote(home, call, signal, attempt);
-    if (result?.mayRunMs) await this.awaitSignal(result.mayRunMs, attempt);
+    if (result?.mayRunMs) await this.awaitGrantEnd(result.mayRunMs, attempt);
     return result;
   }
 
   /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
-  awaitSignal(mayRunMs: number, attempt: RunningAttempt | undefined): Promise<void> {
+  awaitGrantEnd(mayRunMs: number, attempt: RunningAttempt | undefined): Promise<void> {
     attempt?.restartTimeout(mayRunMs);
     return sleep(this.options.clock, mayRunMs);
   }
@@ -85,13 +87,13 @@ export class HomeCalls {
       const response = await peers
         .unary(home, cancelStep, { run }, { timeoutMs: maxPauseMs })
         .catch(() => null);
-      if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, maxPauseMs];
+      if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, Math.max(pauseMs, maxPauseMs)];
       else if (response !== null) {
         unknownSince = Math.min(unknownSince, clock.now());
         if (clock.now() - unknownSince >= UNKNOWN_SHARE * leaseMs) return call.abort();
       }
       await sleep(clock, pauseMs);
-      pauseMs = Math.min(2 * pauseMs, maxPauseMs);
+      pauseMs = Math.min(2 * pauseMs, response?.isKnown ? HUNG_PAUSE_LEASES * leaseMs : maxPauseMs);
     }
   }
 
@@ -119,7 +121,7 @@ export class HomeCalls {
       if (!isGivenUp) {
         // The handler may run on until its worker's grant is over, or its home has canceled it.
         void this.cancel(step);
-        await this.awaitSignal(
+        await this.awaitGrantEnd(
           Math.max(0, node.respondedAt + LOST_HOME_LEASES * leaseMs - clock.now()),
           attempt,
         );

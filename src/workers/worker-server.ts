@@ -5,7 +5,7 @@ import { type AttachMode, AttachServer } from "../attach/attach-server.ts";
 import type { Attachment } from "../attach/attachment.ts";
 import { MIN_CLOCK_RATE } from "../attach/grant-ledger.ts";
 import type { OutboxResponse } from "../attach/outbox.ts";
-import { HedgerowError, usageError } from "../errors.ts";
+import { usageError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
@@ -21,7 +21,7 @@ import { OwnerLimits } from "./owner-limits.ts";
 import { sidecarWorkError } from "./older-clients.ts";
 import type { Worker } from "./worker.ts";
 import { WorkerDirectory } from "./worker-directory.ts";
-import { signatureOf } from "./worker-group.ts";
+import { checkWorkerHandlers } from "./worker-group.ts";
 import { WorkerHome } from "./worker-home.ts";
 import { workerMetrics } from "./worker-metrics.ts";
 import { WorkerPlacement } from "./worker-placement.ts";
@@ -30,8 +30,6 @@ import { WorkerSteps } from "./worker-steps.ts";
 
 /** Maximum attachments of a node with `--workers`. Each holds a stream, and renews about once a second. */
 export const MAX_WORKERS = 1_024;
-/** Maximum characters of the signature of a worker's handlers, which all nodes keep. */
-const MAX_SIGNATURE = 64 * 1024;
 /** A worker renews this many times within the time of its grant, so it keeps the grant although two renewals fail. */
 const RENEWALS_PER_GRANT = 4;
 /** Minimum `renew_after` in milliseconds. Hundreds of workers ask that often while the database is down. */
@@ -119,15 +117,13 @@ export class WorkerServer extends AttachServer {
     scope?: WorkerScope,
   ): MessageInitShape<typeof wire.AttachResponseSchema> {
     const handlers = request.stateHandlers?.handlers ?? [];
-    if (signatureOf(handlers).length > MAX_SIGNATURE) {
-      const problem = "attach: the names of the process's actors, methods and alarms are too long";
-      throw new HedgerowError("too_large", `${problem}: divide the actors among several services`);
-    }
+    checkWorkerHandlers(handlers);
     if (scope !== undefined) checkWorkerShare(scope, [...this.home.all()], MAX_WORKERS);
     const response = super.attach(request);
-    this.home.add(this.attachments.get(response.attachment ?? ""), handlers, scope?.name ?? null);
-    if (request.allowsUnserved !== true)
-      this.#awaited.add(this.attachments.get(response.attachment ?? ""));
+    const attachment = this.attachments.get(response.attachment ?? "");
+    attachment.hasRunBefore = request.wasWorker === true;
+    this.home.add(attachment, handlers, scope?.name ?? null);
+    if (request.allowsUnserved !== true) this.#awaited.add(attachment);
     return { ...response, isWorker: true };
   }
 

@@ -12941,7 +12941,10 @@ type AttachRequest struct {
 	// Set it if no caller waits for the error. A node before 0.8.0 ignores it.
 	AllowsUnserved *bool `protobuf:"varint,3,opt,name=allows_unserved,json=allowsUnserved,proto3,oneof" json:"allows_unserved,omitempty"`
 	// Whether the client knows AttachResponse.is_worker and Delivery.owner_token.
-	KnowsWorkers  *bool `protobuf:"varint,4,opt,name=knows_workers,json=knowsWorkers,proto3,oneof" json:"knows_workers,omitempty"`
+	KnowsWorkers *bool `protobuf:"varint,4,opt,name=knows_workers,json=knowsWorkers,proto3,oneof" json:"knows_workers,omitempty"`
+	// Whether the process has been a worker before, and has lost that attachment. Otherwise a close within 3 s counts as a
+	// crash, since many programs close as they die.
+	WasWorker     *bool `protobuf:"varint,5,opt,name=was_worker,json=wasWorker,proto3,oneof" json:"was_worker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13000,6 +13003,13 @@ func (x *AttachRequest) GetAllowsUnserved() bool {
 func (x *AttachRequest) GetKnowsWorkers() bool {
 	if x != nil && x.KnowsWorkers != nil {
 		return *x.KnowsWorkers
+	}
+	return false
+}
+
+func (x *AttachRequest) GetWasWorker() bool {
+	if x != nil && x.WasWorker != nil {
+		return *x.WasWorker
 	}
 	return false
 }
@@ -13063,7 +13073,8 @@ type StateHandler struct {
 	MaxConcurrentAlarms *uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3,oneof" json:"max_concurrent_alarms,omitempty"`
 	// The handler's named alarms. They do not depend on `handles_alarm`.
 	NamedAlarms *NamedAlarmHandlers `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
-	// Number of threads for handlers. The node sends no more queued calls of the prefix at once. Absent or 0: no limit.
+	// Number of threads for handlers. The node sends no more queued calls of the prefix at once, and to a worker no more
+	// alarms either. Absent or 0: no limit.
 	MaxThreads *uint32 `protobuf:"varint,7,opt,name=max_threads,json=maxThreads,proto3,oneof" json:"max_threads,omitempty"`
 	// The methods of a typed actor. A call goes to a worker that has its method, if there is one. Absent: unknown.
 	Methods       *MethodNames `protobuf:"bytes,8,opt,name=methods,proto3" json:"methods,omitempty"`
@@ -17300,14 +17311,17 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fBatchedError\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
-	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\xea\x01\n" +
+	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\x9d\x02\n" +
 	"\rAttachRequest\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12A\n" +
 	"\x0estate_handlers\x18\x02 \x01(\v2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n" +
 	"\x0fallows_unserved\x18\x03 \x01(\bH\x00R\x0eallowsUnserved\x88\x01\x01\x12(\n" +
-	"\rknows_workers\x18\x04 \x01(\bH\x01R\fknowsWorkers\x88\x01\x01B\x12\n" +
+	"\rknows_workers\x18\x04 \x01(\bH\x01R\fknowsWorkers\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"was_worker\x18\x05 \x01(\bH\x02R\twasWorker\x88\x01\x01B\x12\n" +
 	"\x10_allows_unservedB\x10\n" +
-	"\x0e_knows_workers\"F\n" +
+	"\x0e_knows_workersB\r\n" +
+	"\v_was_worker\"F\n" +
 	"\rStateHandlers\x125\n" +
 	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xa1\x03\n" +
 	"\fStateHandler\x12\x16\n" +

@@ -156,7 +156,8 @@ export class AttachLoop {
     // No caller would get a refusal of one handler, and it would stop the others.
     const partial = this.isProgramRunning && { allowsUnserved: true };
     const states = steps && { stateHandlers: stateHandlersOf(steps), ...partial };
-    const send = () => calls.attach({ process, knowsWorkers: true, ...states }, call);
+    const again = this.#isWorker && { wasWorker: true };
+    const send = () => calls.attach({ process, knowsWorkers: true, ...states, ...again }, call);
     const detach = ({ attachment }: AttachResponse) =>
       calls.detach({ attachment }, call).catch((error: unknown) => {
         logger.debug("an unused attachment is left to expire", errorFields(error));

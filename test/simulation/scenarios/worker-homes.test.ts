@@ -312,3 +312,42 @@ test.each([0.8, 1.05, 3])(
     expect([story.value(reply), handlers.seen]).toEqual(["1", [0, 0]]);
   },
 );
+
+test("a worker that closes right after it has changed its home costs its alarm no attempt", () => {
+  const story = new HomeStory();
+  story.pass(5_000);
+  story.cluster.stop(story.home);
+  story.pass(500);
+  story.handlers.onAlarm = untilAborted;
+  story.send(story.key, "alarm:0");
+  story.until("the alarm fires", 1_500, () => story.handlers.attempts.length > 0);
+  void story.worker.close();
+  story.pass(3 * LEASE_MS);
+  expect(story.alarmOf(story.key)).toEqual({ at: expect.any(Number) });
+});
+
+test("a handler that ignores its signal for minutes is asked for less and less often", () => {
+  const story = new HomeStory();
+  void story.begin(() => story.sleep(600_000), 1_000);
+  story.pass(30 * LEASE_MS);
+  using calls = spyOn(story.owner.core.peers, "unary");
+  story.pass(20 * LEASE_MS);
+  const cancels = calls.mock.calls.filter(
+    ([, method]) => method === WorkerService.method.cancelStep,
+  );
+  expect(cancels).toHaveLength(5);
+});
+
+test("an alarm whose timeout outlasts a call between nodes is refused", () => {
+  const server = serverOf(new HomeStory().home);
+  const attach = (handler: object) => () => {
+    const stateHandlers = { handlers: [{ prefix: "games/", ...handler }] };
+    server.attach(create(HedgerowService.method.attach.input, { stateHandlers }));
+  };
+  const named = (timeoutMs: number) => ({
+    namedAlarms: { handlers: [{ name: "end", timeoutMs }] },
+  });
+  expect(attach({ alarmTimeoutMs: 3_000_001 })).toThrow("above 50 minutes");
+  expect(attach(named(3_000_001))).toThrow("above 50 minutes");
+  expect(attach({ alarmTimeoutMs: 3_000_000, ...named(3_000_000) })).not.toThrow();
+});

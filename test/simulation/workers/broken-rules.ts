@@ -25,7 +25,7 @@ export function keepStepsOfSilentOwners(): Disposable {
 
 /** An owner ends the key's turn as soon as it has lost the step's home. */
 export function skipLeaseOfLostHome(): Disposable {
-  return spyOn(HomeCalls.prototype, "awaitSignal").mockResolvedValue();
+  return spyOn(HomeCalls.prototype, "awaitGrantEnd").mockResolvedValue();
 }
 
 /** An owner ends the key's turn when it cancels the step, and not at the step's result. */

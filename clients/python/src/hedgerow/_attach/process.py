@@ -346,6 +346,8 @@ class AttachedProcess:
         request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers, knows_workers=True)
         if self._state_handlers is not None and self._settled.is_set():
             request.allows_unserved = True  # no caller would get a refusal of one handler, and it would stop the others
+        if self._is_worker:
+            request.was_worker = True
         send = partial(self._calls.attempt, Service.attach, request, _ATTACH_TIMEOUT)
         try:
             node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._is_worker else send())

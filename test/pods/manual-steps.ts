@@ -112,6 +112,23 @@ export async function applyManifest(namespace: Namespace, flags: string): Promis
   );
 }
 
+/** The first two steps for a service with actors: its prefix, and its token. Returns when all nodes accept the token. */
+export async function admitService(
+  namespace: Namespace,
+  name: string,
+  prefix: string,
+): Promise<void> {
+  const own = { "subscriptions/": prefix, "name=billing": `name=${name}` };
+  const commands = blockWith(PAGE, "states add", own) + blockWith(PAGE, "name=billing", own);
+  const token = await namespace.shell(`{ ${commands} } >&2; printf %s "$token"`);
+  for (const { ip } of await namespace.pods())
+    await poll(`${ip} accepts the token of ${name}`, () =>
+      namespace.shell(
+        `HEDGEROW_TOKEN=${token} hedgerow members --server http://${ip}:9090 || true`,
+      ),
+    );
+}
+
 /** Three pods with a node beside the service. `flags` are further flags of `k8s manifest`. */
 export async function deployAttached(
   namespace: Namespace,

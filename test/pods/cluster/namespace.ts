@@ -91,17 +91,24 @@ export class Namespace implements AsyncDisposable {
     }));
   }
 
-  /** Waits until Hedgerow's Deployment has all its new pods ready, and no others. */
-  async untilRolledOut(): Promise<void> {
-    await this.kubectl("rollout", "status", "deployment", "-l", HEDGEROW_PODS);
+  /** Sends a signal to the first process of the pod's first container. */
+  async signal({ name }: Pod, signal: NodeJS.Signals): Promise<void> {
+    const path = "jsonpath={.status.containerStatuses[0].containerID}";
+    const id = (await this.kubectl("get", "pod", name, "-o", path)).replace("containerd://", "");
+    await this.cluster.run(["ctr", "tasks", "kill", "--signal", signal, id]);
+  }
+
+  /** Waits until the Deployments with these labels, by default Hedgerow's, have all their new pods ready, and no others. */
+  async untilRolledOut(selector = HEDGEROW_PODS): Promise<void> {
+    await this.kubectl("rollout", "status", "deployment", "-l", selector);
     await poll("the old pods have ended", async () =>
-      (await this.pods()).every((pod) => !pod.isTerminating),
+      (await this.pods(selector)).every((pod) => !pod.isTerminating),
     );
   }
 
-  async rollOut(): Promise<void> {
-    await this.kubectl("rollout", "restart", "deployment", "-l", HEDGEROW_PODS);
-    await this.untilRolledOut();
+  async rollOut(selector = HEDGEROW_PODS): Promise<void> {
+    await this.kubectl("rollout", "restart", "deployment", "-l", selector);
+    await this.untilRolledOut(selector);
   }
 
   async scale(replicas: number): Promise<void> {

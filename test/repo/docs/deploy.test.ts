@@ -1,10 +1,21 @@
 // Follows operate/deploy.md in real pods. test/pods has its rollouts and attached services.
 import { expect } from "bun:test";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT_CERTIFICATE } from "../../pods/cluster/database.ts";
 import { type Namespace, type Pod, poll } from "../../pods/cluster/namespace.ts";
-import { bundle, copy, goProgram, imageOf, PYTHON, program } from "../../pods/images.ts";
+import { addProgram } from "../../process/base-image.ts";
 import {
+  bundle,
+  copy,
+  type Files,
+  goProgram,
+  imageOf,
+  PYTHON,
+  program,
+} from "../../pods/images.ts";
+import {
+  admitService,
   applyManifest,
   deployNodes,
   EXPORT_STORE,
@@ -16,6 +27,8 @@ import {
   saveKustomization,
 } from "../../pods/manual-steps.ts";
 import { describeInPods } from "../../pods/scenario.ts";
+import { installPackages } from "./frameworks/install-packages.ts";
+import { ROOT } from "./manual.ts";
 import { writeCertificate } from "../../kit/certificate.ts";
 import { blockWith } from "./shell.ts";
 
@@ -35,6 +48,25 @@ const CLIENT_COMMANDS = {
   Go: ["client"],
   Node: ["node", "/client.mjs"],
 };
+
+/** FastAPI, uvicorn and psycopg in /app, with the libraries of their extensions. */
+const FRAMEWORKS: Files = async (rootfs) => {
+  const packages = join(await installPackages("python"), "packages");
+  await cp(packages, join(rootfs, "app"), { recursive: true });
+  for (const path of new Bun.Glob("{pydantic_core,psycopg_binary}/*.so").scanSync(packages))
+    await addProgram(rootfs, join(packages, path), `/app/${path}`);
+};
+
+/** Stands for the example's Dockerfile, whose base cannot be pulled. */
+const BILLING_IMAGE = imageOf(
+  "billing",
+  [PYTHON, FRAMEWORKS, copy("examples/subscriptions", "/app")],
+  [
+    "python",
+    "-c",
+    "import os; os.chdir('/app'); import uvicorn; uvicorn.run('main:app', host='0.0.0.0', port=3000)",
+  ],
+);
 
 /** A service that only passes the readiness probe at this port. */
 const listenerAt = (port: number) =>
@@ -110,6 +142,38 @@ describeInPods("the deploy guide", (scenario) => {
       expect(seen).toContain("3 nodes answer");
     }
   });
+
+  scenario(
+    "after the steps for a service with actors, the billing example starts a customer's trial",
+    async (namespace, database) => {
+      await namespace.cluster.load(BILLING_IMAGE);
+      const schema = await Bun.file(join(ROOT, "examples/subscriptions/schema.sql")).text();
+      await database.sql(`${schema}; CREATE ROLE billing LOGIN PASSWORD 'PASSWORD';
+        GRANT ALL ON customers, subscriptions, invoices TO billing`);
+      const url = "postgres://billing:PASSWORD@db.example/my_database";
+      await namespace.kubectl(
+        "create",
+        "secret",
+        "generic",
+        "billing",
+        `--from-literal=DATABASE_URL=${url}`,
+      );
+
+      await deployNodes(namespace, KUSTOMIZATION.replace("../postgres", "../workers"));
+      await admitService(namespace, "billing", "subscriptions/");
+      await namespace.shell(blockWith(PAGE, "HEDGEROW_INBOX"));
+      await namespace.untilRolledOut();
+      const deploy = blockWith(PAGE, "deployment/billing", { "examples/": `${ROOT}/examples/` });
+      expect(await namespace.shell(deploy)).toContain("subscriptions/");
+
+      await namespace.shell(
+        `curl -fsS billing.my-namespace.svc.cluster.local/customers --json '{"id":"ann","email":"ann@example.com"}'`,
+      );
+      const status = () => database.sql("SELECT status FROM subscriptions");
+      expect(await poll("the actor has written its row", status)).toBe("trial\n");
+      expect(await namespace.hedgerow("doctor")).not.toMatch(/^(warn|FAIL) +(workers|inbox)/m);
+    },
+  );
 
   for (const [source, start, kustomization] of [
     [

@@ -46,8 +46,8 @@ const now = (): number => performance.timeOrigin + performance.now();
 
 class HealthyService {
   failures = 0;
-  /** The start of the last handler of each key. */
-  readonly #starts = new Map<string, number>();
+  /** For each key whose handler is awaited, the function that gets the time of its start. */
+  readonly #onStart = new Map<string, (time: number) => void>();
   #keys = 0;
 
   private constructor(
@@ -60,10 +60,10 @@ class HealthyService {
       initial: { moves: 0 },
       onMessage(game: { moves: number }, data: Uint8Array, step: KeyStep<unknown>) {
         game.moves++;
-        if (textOf(data) === "1") service.#starts.set(step.key, now());
+        if (textOf(data) === "1") service.#onStart.get(step.key)?.(now());
         else if (data.length > 0) step.setAlarmAt(new Date(Number(textOf(data))));
       },
-      onAlarm: (_: unknown, { key }: KeyStep<unknown>) => void service.#starts.set(key, now()),
+      onAlarm: (_: unknown, { key }: KeyStep<unknown>) => service.#onStart.get(key)?.(now()),
     };
     const worker = await attach(url, { token: TOKENS.games, keyStates: { "games/": games } });
     resources.defer(() => worker.close());
@@ -93,12 +93,17 @@ class HealthyService {
   /** A call lasts until its reply, and the others until their handlers start. */
   async #time(kind: Kind): Promise<number> {
     const key = `games/${this.#keys++}`;
+    const { promise: started, resolve } = Promise.withResolvers<number | null>();
+    if (kind !== "call") this.#onStart.set(key, resolve);
     const from = kind === "alarm" ? Math.ceil(now() + ALARM_IN_MS) : now();
     if (kind === "queued") await this.pool`SELECT call_games(${key}, '1')`;
     else await this.send(key, kind === "alarm" ? `${from}` : "");
     if (kind === "call") return now() - from;
-    await waitUntil(`the ${kind} starts`, GIVE_UP_MS, () => this.#starts.has(key));
-    return (this.#starts.get(key) as number) - from;
+    const timer = setTimeout(resolve, GIVE_UP_MS, null);
+    const startedAt = await started;
+    clearTimeout(timer);
+    if (startedAt === null) throw new Error(`its handler has not started within ${GIVE_UP_MS} ms`);
+    return startedAt - from;
   }
 }
 

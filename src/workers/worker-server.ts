@@ -86,6 +86,7 @@ export class WorkerServer extends AttachServer {
     const limits = new OwnerLimits(owners, sharding?.shards ?? 1);
     this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits });
     const missing = new MissingWorkers({ ...shared, directory, owners });
+    owners.messages.dividesByPrefix = true;
     owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
     this.placement = new WorkerPlacement({ self, logger, owners, election, directory });

@@ -22,15 +22,18 @@ interface KeyRequest {
   readonly callers?: string;
 }
 
-/** Returns a function that limits a route's calls to actors to their prefix's share of the node's calls and memory. */
+/**
+ * Returns a function that limits a route's calls to actors to their prefix's share of the node's calls and memory. Only
+ * nodes with workers need that, since other nodes serve one service.
+ */
 export function prefixShares(
   clock: Clock,
   maxCalls: number,
-  parts: Pick<ClientParts, "clientMemory" | "statePrefixes">,
+  parts: Pick<ClientParts, "clientMemory" | "statePrefixes" | "workers">,
 ): (route: PeerRoute) => PeerRoute {
   const gate = new PrefixGate(clock, maxCalls, () => parts.clientMemory.actorCallBytes);
   return (route) => {
-    if (!WAIT_FOR_HANDLERS.has(route.method)) return route;
+    if (parts.workers === null || !WAIT_FOR_HANDLERS.has(route.method)) return route;
     const handle: PeerRoute["handle"] = async (request, call) => {
       const { key, data, callers } = request as KeyRequest;
       const prefix = parts.statePrefixes?.prefixOf(key) ?? null;

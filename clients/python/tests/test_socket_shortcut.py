@@ -33,7 +33,7 @@ async def watch(response: bytes) -> list[object]:
         address = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
         shortcut = SocketShortcut(Connection(address, None, None, None, None, share_requests=False))
         try:
-            async for message in shortcut.watch(pb.WatchAttachmentRequest(), 40):
+            async for message in shortcut.watch(pb.WatchAttachmentRequest(), 40, 40):
                 seen.append(message.gap)
         except HedgerowError as error:
             seen.append(error.code)

@@ -197,6 +197,8 @@ interface TestNodeOptions {
      * attach without it. Default false.
      */
     readonly attach?: boolean | undefined;
+    /** true: the node runs with `--workers`, as a shared node does, so each attached process runs actors. Default false. */
+    readonly workers?: boolean | undefined;
     /** The only state prefixes that a service may use, such as `["games/"]`. Implies `attach`. Default: attaching adds any. */
     readonly statePrefixes?: readonly string[] | undefined;
     /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
@@ -217,7 +219,8 @@ interface TestNode extends AsyncDisposable {
      * Takes the leadership from the attached service. When it resolves, the term's signal has aborted, and the store refuses
      * writes with its fence. The service soon leads again, under a new token.
      *
-     * Throws `not_found` if no service leads or is about to. Without options and an attached service it throws `not_supported`.
+     * Throws `not_found` if no service leads or is about to. With `workers`, or without options and an attached service, it
+     * throws `not_supported`.
      *
      * @example
      * const term = await new Promise<LeaderTerm>((resolve) => service.whileLeader(resolve));

@@ -1413,7 +1413,7 @@ function checkedActor(what, given) {
     name,
     result && new ResultChecker(name, result)
   ]));
-  const checked = { ...keyState, handleMessage, prefix, results };
+  const checked = { ...keyState, handleMessage, prefix, results, methodNames: [...results.keys()] };
   checkedActors.set(given, checked);
   return checked;
 }
@@ -1701,6 +1701,9 @@ class KeyStateRunner {
   }
   namedAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.namedAlarms;
+  }
+  methodsOf(prefix) {
+    return this.#byPrefix.get(prefix)?.methodNames;
   }
   maxConcurrentAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
@@ -2507,10 +2510,10 @@ function checkText2(what, value) {
     throw new TypeError(`${what} is ${typeof value}: give a string`);
 }
 function flagsOf(options) {
-  const { attach, statePrefixes = [], flags = [], ...others } = options;
+  const { attach, workers, statePrefixes = [], flags = [], ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
-    throw new TypeError(`startNode: no option "${unknown}": there are attach, flags, statePrefixes`);
+    throw new TypeError(`startNode: no option "${unknown}": there are attach, flags, statePrefixes, workers`);
   if (!Array.isArray(flags))
     throw new TypeError('startNode: flags is not an array: give one such as ["--keep-versions", "1"]');
   if (!Array.isArray(statePrefixes))
@@ -2520,8 +2523,14 @@ function flagsOf(options) {
   const hasStates = statePrefixes.length > 0;
   if (hasStates && attach === false)
     throw new TypeError("startNode: statePrefixes imply attach: drop attach: false");
+  if (workers && attach === false)
+    throw new TypeError("startNode: workers implies attach: drop attach: false");
   const stateFlags = statePrefixes.map((prefix) => `--state-prefix=${prefix}`);
-  return [...attach || hasStates ? ATTACH_FLAGS : [], ...stateFlags, ...flags];
+  const modeFlags = [
+    ...attach || hasStates ? ATTACH_FLAGS : [],
+    ...workers ? ["--workers"] : []
+  ];
+  return [...modeFlags, ...stateFlags, ...flags];
 }
 export {
   offlineActor,

@@ -55,7 +55,12 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "unit/client/attach/slow/*",
     "process/{attach-grants,*handler*}",
   ),
-  inSource("workers", "process/workers", "simulation/slow/{worker-cuts,workers}"),
+  inSource(
+    "workers",
+    "process/workers",
+    "interop/worker-trial",
+    "simulation/slow/{worker-cuts,workers}",
+  ),
   inSource("claim-admin", "process/{revoke,revoked,operator-commands}"),
   inSource(
     "cli",

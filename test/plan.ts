@@ -180,6 +180,7 @@ const STATE_TRIAL = inFolder(
   "migration",
 );
 const INBOX_NEIGHBORS = "test/interop/inbox-neighbors.test.ts";
+const MANY_WORKERS = "test/interop/many-workers.test.ts";
 const INBOX_REMOVALS = "test/interop/inbox-removals.test.ts";
 const SHARED_NODES = inFolder("process/shared-nodes", "move", "flag", "cut-link");
 const PLATFORM_ROLLOUT = "test/process/shared-nodes/platform-rollout.test.ts";
@@ -225,6 +226,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   STATE_TRIAL,
   INBOX_NEIGHBORS,
   INBOX_REMOVALS,
+  MANY_WORKERS,
   SHARED_NODES,
   PLATFORM_ROLLOUT,
   FAILING_ALARMS,
@@ -249,7 +251,7 @@ const SIMULATIONS = [
 ];
 const FUZZING = "test/fuzz/*.test.ts";
 /** Each of these runs several clusters with leases of 2 s, which make no progress with a tenth of a core each. */
-const TRIALS = inFolder("interop", "{client,attach}-trial", "attach-controls");
+const TRIALS = inFolder("interop", "{client,attach,worker}-trial", "attach-controls");
 
 /** Runs alone: a node that waits for a core for a quarter of a second rightly causes a gap. */
 const TOPIC_ROLLOUT = "test/interop/topic-rollout.test.ts";
@@ -291,7 +293,7 @@ export const CI_PARTS = {
     // A larger heap needs fewer collections.
     env: { ...FOR_SHORT_RUNS, BUN_JSC_largeHeapSize: `${2 ** 28}` },
   },
-  trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
+  trials: { files: TRIALS, lanes: 2, needs: [...CLIENT_NEEDS, "haproxy"] },
   rollout: { files: [TOPIC_ROLLOUT], lanes: 1, needs: [...CLIENT_NEEDS, "haproxy"] },
   browsers: {
     files: [BROWSERS],
@@ -418,7 +420,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   },
   states: {
     files: [
-      ...inFolder("interop", "inbox-{trial,controls}"),
+      ...inFolder("interop", "worker-trial", "inbox-{trial,controls}"),
       INBOX_NEIGHBORS,
       INBOX_REMOVALS,
       ...STATE_TRIAL,
@@ -427,7 +429,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...SHARED_NODES,
     ],
     lanes: 2,
-    needs: [...CLIENT_NEEDS, "faketime", "haproxy"],
+    needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
     isLong: true,
   },
   schedules: {
@@ -593,10 +595,10 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     needs: ["postgres18", "pgbouncer"],
   },
   scale: {
-    files: [LARGE_CLUSTERS, STARVED_NODES, "test/process/connection-budget.test.ts"],
+    files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
     wholeFiles: ALL_FILES,
     lanes: 1,
-    needs: CLUSTER_NEEDS,
+    needs: [...CLUSTER_NEEDS, "haproxy"],
     isLong: true,
     isTimed: true,
     usesBinary: true,

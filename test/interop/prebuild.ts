@@ -11,9 +11,11 @@ import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
+import { LEDGER_DRIVERS } from "./ledger-trial/drivers.ts";
 import { JOB_DRIVERS } from "./many-jobs/drivers.ts";
 import { NEIGHBOR_DRIVERS } from "./neighbor-trial/drivers.ts";
 import { buildGoCaller } from "./replaced-texts/callers.ts";
+import { STATE_DRIVERS } from "./state-trial/drivers.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
 import { WATCHING_DRIVERS } from "./watch-trial/programs.ts";
 
@@ -34,7 +36,9 @@ const drivers = [
   BULK_DRIVERS,
   COUNTING_FROM_RESPONSE,
   JOB_DRIVERS,
+  LEDGER_DRIVERS,
   NEIGHBOR_DRIVERS,
+  STATE_DRIVERS,
   UPDATING_DRIVERS,
   WATCHING_DRIVERS,
 ];

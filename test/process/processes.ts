@@ -57,6 +57,8 @@ export interface Place {
   readonly grpc?: string;
   /** Words before the binary, such as `ip netns exec NAME`. */
   readonly within?: readonly string[];
+  /** The token of the test's own calls to this node. Default: none. */
+  readonly token?: string;
 }
 
 /** A place on 127.0.0.1, with two more ports for programs beside the node. */
@@ -79,12 +81,13 @@ export async function callApi<T>(
   method: string,
   request: object,
   timeoutMs: number | null = PATIENT_MS,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<Answer<T>> {
   const timeout = timeoutMs === null ? {} : { "connect-timeout-ms": `${timeoutMs}` };
   try {
     const response = await fetch(`${url}/hedgerow.v1.HedgerowService/${method}`, {
       method: "POST",
-      headers: { "content-type": "application/json", ...timeout },
+      headers: { "content-type": "application/json", ...timeout, ...headers },
       body: JSON.stringify(request),
       signal: AbortSignal.timeout(timeoutMs ?? PATIENT_MS),
     });
@@ -120,6 +123,12 @@ export class Node {
   get grpc(): string {
     if (this.place.grpc === undefined) throw new Error("it speaks no gRPC");
     return this.place.grpc;
+  }
+
+  /** The headers that each call needs. */
+  get headers(): Record<string, string> {
+    const { token } = this.place;
+    return token === undefined ? {} : { authorization: `Bearer ${token}` };
   }
 
   get running(): boolean {
@@ -164,7 +173,7 @@ export class Node {
   }
 
   call<T>(method: string, request: object, timeoutMs?: number | null): Promise<Answer<T>> {
-    return callApi(this.url, method, request, timeoutMs);
+    return callApi(this.url, method, request, timeoutMs, this.headers);
   }
 
   /** null if the node does not respond. The default timeout suits a poll of a node that may be suspended. */
@@ -185,7 +194,7 @@ export class Node {
 
   /** Value of a metric: `sample` is the name with its labels, as the node writes them. */
   async metric(sample: string): Promise<number> {
-    const text = await (await fetch(`${this.url}/metrics`)).text();
+    const text = await (await fetch(`${this.url}/metrics`, { headers: this.headers })).text();
     const line = text.split("\n").find((each) => each.startsWith(`${sample} `));
     return Number(line?.slice(sample.length));
   }

@@ -3,7 +3,12 @@ import type { Node } from "../../process/processes.ts";
 import { Driver } from "../client-trial/driver.ts";
 import type { ServiceEvent } from "./checks.ts";
 
-/** A driver of DRIVER.md, with a proxy of its own before its node. */
+/** Clients have a shortcut for loopback, which workers cannot use. This URL reaches the same port without it. */
+export function asRemoteUrl(url: string): string {
+  return url.replace("127.0.0.1", "0.0.0.0");
+}
+
+/** A driver of DRIVER.md, with a proxy of its own before its node, or for a worker before the balancer. */
 export class Service extends Driver<ServiceEvent> {
   /** Whether the trial has begun to end the process. */
   isEnding = false;
@@ -12,10 +17,17 @@ export class Service extends Driver<ServiceEvent> {
   constructor(
     command: readonly string[],
     name: string,
-    readonly pod: Pod,
+    /** null for a worker. */
+    private readonly sharedPod: Pod | null,
     readonly proxy: TcpProxy,
   ) {
-    super(command, name, [proxy]);
+    const url = `http://${proxy.host}`;
+    super(command, name, [proxy], [sharedPod === null ? asRemoteUrl(url) : url]);
+  }
+
+  get pod(): Pod {
+    if (this.sharedPod === null) throw new Error(`${this.name} is a worker, and has no node`);
+    return this.sharedPod;
   }
 
   get isServing(): boolean {

@@ -18,8 +18,8 @@ export class Driver<Event extends { readonly event: string }> implements Endpoin
     command: readonly string[],
     readonly name: string,
     readonly proxies: readonly TcpProxy[],
+    urls = proxies.map(({ host }) => `http://${host}`),
   ) {
-    const urls = proxies.map(({ host }) => `http://${host}`);
     this.#child = Bun.spawn([...command, name, ...urls], {
       stdin: "pipe",
       stdout: "pipe",

@@ -5,7 +5,7 @@ import { PgBouncer } from "../../kit/postgres/pooler.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { BINARY, freePlaces, Node, type Place } from "../../process/processes.ts";
 import type { Pod, Service } from "../attach-trial/pod.ts";
-import { parseLine } from "../ledger-trial/checks.ts";
+import { type Line, parseLine } from "../ledger-trial/checks.ts";
 import { PREFIX } from "../ledger-trial/drivers.ts";
 import { PodGroup } from "../state-trial/pod-group.ts";
 import { type InboxHistory, inboxViolations, type QueuedCall } from "./checks.ts";
@@ -182,13 +182,13 @@ export class InboxScene {
 
   /** The operator's list of all calls. */
   async listCalls(): Promise<ListedCall[]> {
-    const { url } = this.group.nodes.at(-1) as Node;
+    const { url, headers } = this.group.nodes.at(-1) as Node;
     const calls: ListedCall[] = [];
     let after: string | undefined;
     do {
       const response = await fetch(`${url}/hedgerow.v1.InboxService/ListQueuedCalls`, {
         method: "POST",
-        headers: { "content-type": "application/json" },
+        headers: { "content-type": "application/json", ...headers },
         body: JSON.stringify({ after }),
       });
       if (!response.ok) throw new Error(`ListQueuedCalls: ${await response.text()}`);
@@ -199,15 +199,21 @@ export class InboxScene {
     return calls;
   }
 
-  /** Waits for all calls that can run, and returns the history with the broken promises. End all writers first. */
-  async finish(): Promise<InboxHistory & { violations: string[] }> {
+  /**
+   * Waits for all calls that can run, and returns the history with the broken promises. End all writers first.
+   * The checks skip the lines for which `isForeign` holds.
+   */
+  async finish(
+    isForeign: (line: Line) => boolean = () => false,
+  ): Promise<InboxHistory & { violations: string[] }> {
     await this.untilDrained();
     const states = await this.group.readStates<{ lines: string[] }>(PREFIX);
-    const labelOf = (line: string): string => parseLine(line).subject;
+    const labelsOf = (lines: string[]): string[] =>
+      lines.map(parseLine).flatMap((line) => (isForeign(line) ? [] : [line.subject]));
     const history: InboxHistory = {
       calls: this.team.calls,
       committed: await this.team.readLabels(),
-      ledgers: new Map([...states].map(([key, { lines }]) => [key, lines.map(labelOf)])),
+      ledgers: new Map([...states].map(([key, { lines }]) => [key, labelsOf(lines)])),
       listed: new Set((await this.listCalls()).map(({ message }) => JSON.parse(message).args[0])),
       removed: this.#removed,
     };

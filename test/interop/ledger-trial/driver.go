@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"hedgerow"
@@ -100,22 +102,30 @@ func call(ctx context.Context, node *hedgerow.AttachedNode, c command) {
 
 func main() {
 	ctx := context.Background()
+	terminated, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+	defer stop()
 	handlers := hedgerow.ActorHandlers[ledger]{
 		Actor:   ledgers,
 		Methods: hedgerow.Methods[ledger]{enter.Handle((*ledger).enter)},
 		Alarms:  hedgerow.Alarms[ledger]{noting(renew, nil), noting(remind, nil), noting(doomed, errors.New("as ordered"))},
 	}
-	node, err := hedgerow.Attach(ctx, os.Args[2], hedgerow.AttachConfig{Actors: hedgerow.Actors{handlers}})
+	config := hedgerow.AttachConfig{Actors: hedgerow.Actors{handlers}}
+	config.Token = os.Getenv("DRIVER_TOKEN")
+	node, err := hedgerow.Attach(ctx, os.Args[2], config)
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer node.Close()
 	emit("attached", fields{"at": time.Now().UnixMilli()})
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		var c command
-		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
-			log.Fatal(err)
+	go func() {
+		defer stop()
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			var c command
+			if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
+				log.Fatal(err)
+			}
+			go call(ctx, node, c)
 		}
-		go call(ctx, node, c)
-	}
+	}()
+	<-terminated.Done()
 }

@@ -36,7 +36,8 @@ const Ledger = actor({
   },
 });
 
-const node = await attach(process.argv[3], { actors: [Ledger] });
+const node = await attach(process.argv[3], { actors: [Ledger], token: process.env.DRIVER_TOKEN });
+process.on("SIGTERM", () => node.close().then(() => process.exit(0)));
 print("attached", { at: Date.now() });
 
 async function enter({ ledger, id, label, verb, alarm, delayMs }) {

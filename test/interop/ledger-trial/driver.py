@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import json
 import os
+import signal
 import sys
 import threading
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from typing import Any
 import hedgerow
 
 _, STYLE, NAME, URL = sys.argv
+TOKEN = os.getenv("DRIVER_TOKEN")
 step_numbers = itertools.count(1)
 
 
@@ -105,7 +107,8 @@ def serve_with_threads() -> None:
         with emitting_errors(command["call"]):
             emit("returned", call=command["call"], reply=start_call(node, Ledger, command["request"]))
 
-    with hedgerow.attach(URL, actors=[Ledger]) as node:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    with hedgerow.attach(URL, token=TOKEN, actors=[Ledger]) as node:
         emit("attached")
         for line in sys.stdin:
             threading.Thread(target=enter, args=(json.loads(line),), daemon=True).start()
@@ -118,7 +121,8 @@ async def serve_with_asyncio() -> None:
 
     lines = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    async with hedgerow.attach_async(URL, actors=[AsyncLedger]) as node, asyncio.TaskGroup() as calls:
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, lines.feed_eof)
+    async with hedgerow.attach_async(URL, token=TOKEN, actors=[AsyncLedger]) as node, asyncio.TaskGroup() as calls:
         emit("attached")
         async for line in lines:
             calls.create_task(enter(json.loads(line)))

@@ -13,6 +13,8 @@ export interface Attempt {
   readonly call: LedgerCall;
   readonly sender: Service;
   outcome: "open" | "result" | "not done" | "unknown";
+  /** The code and message of its error, unless that is a rejection. */
+  error?: string;
 }
 
 /** Makes and records calls as a webhook's receiver gets them: again after each error, and at any pod. */
@@ -62,7 +64,7 @@ export class LedgerCalls {
       ledger: key.slice(PREFIX.length),
       id: this.hasIds ? call.label : "",
     };
-    const answer: EnterResult = await sender.call("Enter", request);
+    const answer: EnterResult = await sender.finishing(sender.call("Enter", request));
     if (answer.ok || answer.code === "rejected") {
       const stepId = answer.ok ? answer.value.reply : `${answer.rejection?.text}`;
       results.push({ stepId, isRejection: !answer.ok });
@@ -73,6 +75,7 @@ export class LedgerCalls {
     const isKilled = code === "internal" && sender.isEnding;
     if ((DEFECTS.has(code) || code === "conflict") && !isKilled)
       this.defects.push(`${call.label} has failed at ${sender.name} with ${code}: ${message}`);
+    attempt.error = `${code}: ${message}`;
     attempt.outcome = NOTHING_DONE.has(code) ? "not done" : "unknown";
     return attempt;
   }

@@ -28,9 +28,11 @@ export class LedgerLoad {
   #isStopping = false;
   readonly #callers: Promise<PromiseSettledResult<void>[]>;
 
+  /** `pauseMs`: each caller's mean pause between two calls. */
   constructor(
     private readonly calls: LedgerCalls,
     private readonly prng: Prng,
+    private readonly pauseMs = 0,
   ) {
     this.#callers = Promise.allSettled(Array.from({ length: CALLERS }, () => this.#makeCalls()));
   }
@@ -44,6 +46,7 @@ export class LedgerLoad {
   async #makeCalls(): Promise<void> {
     const { calls, prng } = this;
     while (!this.#isStopping) {
+      if (this.pauseMs > 0) await Bun.sleep(prng.int(2 * this.pauseMs));
       const call = this.#newCall();
       const copies = prng.chance(CHANCES.sentTwiceAtOnce) ? [call, call] : [call];
       await Promise.all(copies.map((each) => calls.untilResult(each)));

@@ -6,7 +6,14 @@ import type { Prng } from "../../simulation/world/prng.ts";
 import type { Pod } from "../attach-trial/pod.ts";
 import { startLocalPods } from "../state-trial/local-pods.ts";
 import { type PodGroup, WAIT_MS } from "../state-trial/pod-group.ts";
-import { alarmViolations, callViolations, DOOMED, type LedgerCall, parseLine } from "./checks.ts";
+import {
+  alarmViolations,
+  callViolations,
+  DOOMED,
+  type LedgerCall,
+  type Line,
+  parseLine,
+} from "./checks.ts";
 import { PREFIX } from "./drivers.ts";
 import { LedgerCalls } from "./ledger-calls.ts";
 
@@ -58,22 +65,37 @@ export class LedgerScene {
     return entries.some(({ value }) => value?.includes(label));
   }
 
-  /** Waits for all healthy alarms, and returns the history with the broken promises. End all calls first. */
-  async finish() {
-    const { group, calls } = this;
-    const deadline = performance.now() + WAIT_MS;
-    const readAlarms = async () => {
-      const alarms = (await group.readAlarms()).map(({ name = "", phase, ...others }) => {
-        return { ...others, name, isFailed: phase === "ALARM_PHASE_FAILED" };
-      });
-      const haveFired = alarms.every(({ name, isFailed }) => name === DOOMED || isFailed);
-      return haveFired || performance.now() > deadline ? alarms : null;
-    };
-    const alarms = await group.until("the alarms have fired", readAlarms, 2 * WAIT_MS);
-    const states = await group.readStates<{ lines: string[] }>(PREFIX);
-    const ledgers = new Map([...states].map(([key, { lines }]) => [key, lines.map(parseLine)]));
-    const history = { calls: calls.calls, ledgers, alarms };
-    const violations = [...calls.defects, ...callViolations(history), ...alarmViolations(history)];
-    return { ...history, violations };
+  finish(): ReturnType<typeof finishLedgers> {
+    return finishLedgers(this.group, this.calls);
   }
+}
+
+/**
+ * Waits for all healthy alarms, and returns the history with the broken promises. End all calls first.
+ * The checks skip the lines for which `isForeign` holds.
+ */
+export async function finishLedgers(
+  group: PodGroup,
+  calls: LedgerCalls,
+  isForeign: (line: Line) => boolean = () => false,
+) {
+  const deadline = performance.now() + WAIT_MS;
+  const readAlarms = async () => {
+    const alarms = (await group.readAlarms(PREFIX)).map(({ name = "", phase, ...others }) => {
+      return { ...others, name, isFailed: phase === "ALARM_PHASE_FAILED" };
+    });
+    const haveFired = alarms.every(({ name, isFailed }) => name === DOOMED || isFailed);
+    return haveFired || performance.now() > deadline ? alarms : null;
+  };
+  const alarms = await group.until("the alarms have fired", readAlarms, 2 * WAIT_MS);
+  const states = await group.readStates<{ lines: string[] }>(PREFIX);
+  const ledgers = new Map(
+    [...states].map(([key, { lines }]) => [
+      key,
+      lines.map(parseLine).filter((line) => !isForeign(line)),
+    ]),
+  );
+  const history = { calls: calls.calls, ledgers, alarms };
+  const violations = [...calls.defects, ...callViolations(history), ...alarmViolations(history)];
+  return { ...history, violations };
 }

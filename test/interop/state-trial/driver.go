@@ -120,7 +120,9 @@ func main() {
 	brief := games
 	brief.AlarmTimeout = 2 * time.Second
 	states := hedgerow.KeyStates{"games/": games, "games-a/": brief, "games-b/": brief}
-	node := must(hedgerow.Attach(ctx, os.Args[2], hedgerow.AttachConfig{KeyStates: states}))
+	config := hedgerow.AttachConfig{KeyStates: states}
+	config.Token = os.Getenv("DRIVER_TOKEN")
+	node := must(hedgerow.Attach(ctx, os.Args[2], config))
 	defer node.Close()
 	emit("attached", fields{"at": time.Now().UnixMilli()})
 	go func() {

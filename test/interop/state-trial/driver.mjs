@@ -37,7 +37,7 @@ const games = keyState({
 });
 const brief = { ...games, alarmTimeoutMs: 2_000 };
 const keyStates = { "games/": games, "games-a/": brief, "games-b/": brief };
-const node = await attach(process.argv[3], { keyStates });
+const node = await attach(process.argv[3], { keyStates, token: process.env.DRIVER_TOKEN });
 process.on("SIGTERM", () => node.close().then(() => process.exit(0)));
 print("attached", { at: Date.now() });
 

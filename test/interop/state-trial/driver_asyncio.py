@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import signal
 import sys
 import time
@@ -54,7 +55,7 @@ async def main() -> None:
         prefix: hedgerow.KeyState(Game, on_message=on_message, on_alarm=on_alarm, alarm_timeout=timeout)
         for prefix, timeout in ALARM_TIMEOUTS.items()
     }
-    async with hedgerow.attach_async(sys.argv[2], key_states=key_states) as node:
+    async with hedgerow.attach_async(sys.argv[2], token=os.getenv("DRIVER_TOKEN"), key_states=key_states) as node:
         reading = asyncio.create_task(read_commands(node))
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, reading.cancel)
         emit("attached", at=now())

@@ -1,6 +1,7 @@
 """The driver of DRIVER.md for Python with threads."""
 
 import json
+import os
 import sys
 import threading
 import time
@@ -43,8 +44,9 @@ key_states = {
     )
     for prefix, timeout in ALARM_TIMEOUTS.items()
 }
+token = os.getenv("DRIVER_TOKEN")
 # With the default number of threads, the node's limits alone would leave room for messages.
-with hedgerow.attach(sys.argv[2], key_states=key_states, max_handler_threads=64) as node:
+with hedgerow.attach(sys.argv[2], token=token, key_states=key_states, max_handler_threads=64) as node:
     threading.Thread(target=read_commands, args=(node,), daemon=True).start()
     emit("attached", at=now())
     node.wait_closed()

@@ -1,7 +1,8 @@
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { CALL_TIMEOUT_MS } from "../../process/faults/failure.ts";
 import type { Entry, Node, Status } from "../../process/processes.ts";
-import { Pod, type Service } from "../attach-trial/pod.ts";
+import { Pod, Service } from "../attach-trial/pod.ts";
 
 /** Maximum milliseconds of a wait. A loaded machine needs a minute to start a driver. */
 export const WAIT_MS = 90_000;
@@ -15,20 +16,27 @@ export interface ListedAlarm {
   readonly attempts?: number;
 }
 
-/** The pods of one cluster, whose services are drivers. */
+/** The pods of one cluster, whose services are drivers; or the workers of one service, with the nodes that it shares. */
 export class PodGroup implements AsyncDisposable {
   /** Also those that have left. */
   readonly pods: Pod[] = [];
+  /** Nodes with `--workers`, also those that have ended. The group does not stop them. */
+  sharedNodes: readonly Node[] = [];
+  readonly #workers: Service[] = [];
   protected readonly resources = new AsyncDisposableStack();
 
   /** The nodes that run. */
   get nodes(): Node[] {
-    return this.pods.map(({ node }) => node).filter(({ running }) => running);
+    return this.#allNodes.filter(({ running }) => running);
+  }
+
+  get #allNodes(): Node[] {
+    return [...this.pods.map(({ node }) => node), ...this.sharedNodes];
   }
 
   /** Also those that have ended. */
   get services(): Service[] {
-    return this.pods.flatMap(({ services }) => services);
+    return [...this.pods.flatMap(({ services }) => services), ...this.#workers];
   }
 
   get serving(): Service[] {
@@ -37,8 +45,9 @@ export class PodGroup implements AsyncDisposable {
 
   /** The ends of all logs, for a failure's message. */
   get report(): string {
-    const nodes = this.pods.map(
-      ({ name, node }) => `${name} at ${node.address}\n${node.stderr.slice(-3_000)}`,
+    const nodes = this.#allNodes.map(
+      ({ address, stderr }, i) =>
+        `${this.pods[i]?.name ?? "node"} at ${address}\n${stderr.slice(-3_000)}`,
     );
     const living = this.services.filter(({ isEnding }) => !isEnding);
     return [...nodes, ...living.map(({ report }) => report)].join("\n");
@@ -56,6 +65,16 @@ export class PodGroup implements AsyncDisposable {
     const service = await pod.startService();
     await this.until(`${service.name} attaches`, () => service.isServing);
     return service;
+  }
+
+  /** Returns when the process is attached. `balancer`: its `host:port`. */
+  async addWorker(command: readonly string[], balancer: string): Promise<Service> {
+    const proxy = this.resources.use(await TcpProxy.before(balancer));
+    const worker = new Service(command, `worker-${this.#workers.length}`, null, proxy);
+    this.#workers.push(worker);
+    this.resources.defer(() => worker.kill());
+    await this.until(`${worker.name} attaches`, () => worker.isServing);
+    return worker;
   }
 
   until<T>(what: string, condition: () => T | Promise<T>, withinMs = WAIT_MS) {
@@ -105,8 +124,8 @@ export class PodGroup implements AsyncDisposable {
     return states;
   }
 
-  /** The operator's list of all alarms. */
-  async readAlarms(): Promise<ListedAlarm[]> {
+  /** The operator's list of the alarms under a prefix. */
+  async readAlarms(prefix = ""): Promise<ListedAlarm[]> {
     const alarms: ListedAlarm[] = [];
     let after: string | undefined;
     do {
@@ -115,7 +134,7 @@ export class PodGroup implements AsyncDisposable {
       alarms.push(...(page.alarms ?? []));
       after = page.next;
     } while (after);
-    return alarms;
+    return alarms.filter(({ key }) => key.startsWith(prefix));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

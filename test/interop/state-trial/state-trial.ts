@@ -103,7 +103,7 @@ export class StateTrial extends PodGroup {
     const ends = new Map<string, KeyEnd>();
     for (const [key, { writer }] of await this.readStates<{ writer: string }>(ALL_PREFIXES))
       ends.set(key, { key, writer, alarm: "none" });
-    for (const { key, phase } of await this.readAlarms()) {
+    for (const { key, phase } of await this.readAlarms(ALL_PREFIXES)) {
       const alarm = phase === "ALARM_PHASE_FAILED" ? "failed" : "pending";
       ends.set(key, { writer: "", ...ends.get(key), key, alarm });
     }

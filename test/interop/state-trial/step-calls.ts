@@ -26,6 +26,8 @@ export class StepCalls {
   readonly messages: StepMessage[] = [];
   /** The errors that no fault excuses. */
   readonly defects: string[] = [];
+  /** The text of each error, by the id of its message. */
+  readonly errors = new Map<string, string>();
   readonly #open = new Set<Promise<unknown>>();
   #lastId = 0;
 
@@ -54,6 +56,7 @@ export class StepCalls {
     const [id, sentAt] = [`m${++this.#lastId}`, Date.now()];
     const data = JSON.stringify({ id, ...DEFAULTS, ...order });
     const result: SendResult = await sender.call("SendToOwner", { key, data });
+    if (!result.ok) this.errors.set(id, result.message);
     const isKilled = !result.ok && result.code === "internal" && sender.isEnding;
     if (!result.ok && DEFECTS.has(result.code) && !isKilled)
       this.defects.push(`${id} to ${key} has failed with ${result.code}: ${result.message}`);

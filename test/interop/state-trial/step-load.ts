@@ -8,7 +8,6 @@ import type { Order } from "./step-calls.ts";
 /** Keys that get all kinds of messages, and direct writes. */
 export const HOT_KEYS = Array.from({ length: 6 }, (_, i) => `${PREFIX}hot-${i}`);
 
-const TICK_MS = 100;
 /** Maximum calls in progress of one process. A slow machine then gets less load, and a paused process stops no other. */
 const MAX_OPEN_CALLS = 6;
 const VERBS: readonly StepVerb[] = [
@@ -29,7 +28,7 @@ const CHANCES = { directPut: 0.1, directDelete: 0.03, singleAlarm: 0.3 } as cons
 
 /** Makes random calls until it is disposed, without waiting for their results. */
 export class StepLoad implements Disposable {
-  readonly #timer = setInterval(() => this.#tick(), TICK_MS);
+  readonly #timer: Timer;
   readonly #openCalls = new Map<Service, number>();
 
   /** `maxDelayMs`: the longest delay of the alarms that nothing replaces. */
@@ -37,7 +36,10 @@ export class StepLoad implements Disposable {
     private readonly trial: StateTrial,
     private readonly prng: Prng,
     private readonly maxDelayMs: number,
-  ) {}
+    tickMs = 100,
+  ) {
+    this.#timer = setInterval(() => this.#tick(), tickMs);
+  }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);

@@ -13,12 +13,14 @@ export class StreamFailure extends Error {
   }
 }
 
+type Listener = Pick<Node, "url"> & Partial<Pick<Node, "headers">>;
+
 const HEADER_BYTES = 5;
 const END_FLAG = 2;
 
 /** Yields the messages of a stream until it ends. Throws StreamFailure, and the errors of `fetch`. */
 export async function* serverStream<Message>(
-  node: Pick<Node, "url">,
+  node: Listener,
   method: string,
   request: object,
   signal: AbortSignal,
@@ -34,14 +36,18 @@ export async function* serverStream<Message>(
 }
 
 async function open(
-  node: Pick<Node, "url">,
+  node: Listener,
   method: string,
   request: object,
   signal: AbortSignal,
 ): Promise<AsyncIterable<Uint8Array>> {
   const response = await fetch(`${node.url}/hedgerow.v1.HedgerowService/${method}`, {
     method: "POST",
-    headers: { "content-type": "application/connect+json", "connect-protocol-version": "1" },
+    headers: {
+      "content-type": "application/connect+json",
+      "connect-protocol-version": "1",
+      ...node.headers,
+    },
     body: new Uint8Array(envelope(request)),
     signal,
   });

@@ -8,6 +8,7 @@ import { atLeastOf, atMostTimes } from "../../harness/targets.ts";
 import type { CounterBed } from "./counter-bed.ts";
 import { type HedgerowBedOptions, startHedgerow } from "./hedgerow-bed.ts";
 import { startRestate } from "./restate-bed.ts";
+import { WORKER_COUNT_CASES } from "./worker-counts.ts";
 
 const WORKERS = "workers";
 const BY_CONNECTIONS = "workers, balanced connections";
@@ -126,5 +127,5 @@ function threeNodesCase(load: CounterLoad): Case {
 
 export const benchmark: Benchmark = {
   summary: "a counter on workers, on sidecars and on Restate",
-  cases: [...LOADS.map(oneNodeCase), threeNodesCase(MANY_KEYS)],
+  cases: [...LOADS.map(oneNodeCase), threeNodesCase(MANY_KEYS), ...WORKER_COUNT_CASES],
 };

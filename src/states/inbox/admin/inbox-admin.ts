@@ -64,13 +64,13 @@ export class InboxAdmin {
   async findProblems(call: CallOptions): Promise<InboxProblem[]> {
     const rest = timeLeft(this.options.clock, call);
     const problems = (await this.options.store?.findProblems(rest())) ?? [];
-    return [...problems, ...(await this.#findUnmatchedPrefixes(rest()))];
+    return [...problems, ...(await this.#findFlagProblems(rest()))];
   }
 
-  /** Logs each prefix of the flag `--inbox` that matches no state prefix. Never rejects. */
-  async warnOfUnmatchedPrefixes(logger: Logger): Promise<void> {
+  /** Logs each prefix of the flag `--inbox` that matches no state prefix, or seems to lack its role. Never rejects. */
+  async warnOfFlagProblems(logger: Logger): Promise<void> {
     try {
-      const problems = await this.#findUnmatchedPrefixes({ timeoutMs: FLAG_CHECK_MS });
+      const problems = await this.#findFlagProblems({ timeoutMs: FLAG_CHECK_MS });
       for (const { problem, fix } of problems) logger.warn(`${problem}: ${fix}`);
     } catch (error) {
       logger.warn("cannot compare --inbox with the state prefixes", errorFields(error));
@@ -78,20 +78,27 @@ export class InboxAdmin {
   }
 
   /** These are only warnings, since a state prefix may be added later. Another cluster's prefix matches too. */
-  async #findUnmatchedPrefixes(call: CallOptions): Promise<InboxProblem[]> {
+  async #findFlagProblems(call: CallOptions): Promise<InboxProblem[]> {
     const { clock, flagItems = [], statePrefixes } = this.options;
     if (flagItems.length === 0) return [];
     const [prefixes, rest] = [statePrefixes(), timeLeft(clock, call)];
     await prefixes.load(rest());
     const foreign = (await prefixes.foreign.read(rest())).map(({ prefix }) => prefix);
     const known = [...prefixes.all(), ...foreign];
-    return [...rolesByPrefix(flagItems).keys()]
-      .filter((prefix) => !known.some((each) => prefix.startsWith(each) || each.startsWith(prefix)))
-      .map((prefix) => ({
-        problem: `--inbox names ${prefix}, which matches no state prefix, so its calls would wait`,
-        fix: 'correct the flag, or add the prefix with "hedgerow states add"',
-        isWarning: true,
-      }));
+    const roles = rolesByPrefix(flagItems);
+    const [someRole] = [...roles.values()].flat();
+    return [...roles].flatMap(([prefix, ownRoles]) => {
+      if (!known.some((each) => prefix.startsWith(each) || each.startsWith(prefix))) {
+        const problem = `--inbox names ${prefix}, which matches no state prefix, so its calls would wait`;
+        const fix = 'correct the flag, or add the prefix with "hedgerow states add"';
+        return { problem, fix, isWarning: true };
+      }
+      if (ownRoles.length > 0 || someRole === undefined) return [];
+      // In `a/,b/=shop` the role looks as if it applied to both prefixes.
+      const problem = `--inbox names no role for ${prefix}, so it grants nothing for that prefix`;
+      const fix = `give each prefix its own role, as in ${prefix}=${someRole}`;
+      return { problem, fix, isWarning: true };
+    });
   }
 
   /** Creates the SQL functions of these state prefixes, for a node in development. Never rejects. */

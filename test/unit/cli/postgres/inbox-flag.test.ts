@@ -107,6 +107,14 @@ describeWithPostgres("nodes with --inbox", () => {
     expect(await rows()).toMatchObject([1, 2].map((id) => ({ key: `orders/${id}`, message })));
   });
 
+  test("a prefix without a role beside one with a role gets a warning", async () => {
+    const { url, serviceRole } = await inboxDatabase();
+    const { log, findings } = await startPod(url, { inbox: ["lists/", `lists/a/=${serviceRole}`] });
+    const problem = "--inbox names no role for lists/,";
+    expect(log()).toContain(problem);
+    expect(await findings()).toEqual([expect.stringContaining(`warning: ${problem}`), HEALTHY]);
+  });
+
   test("a missing role stops no node, is named by the log and doctor, and gets its grant once it exists", async () => {
     const { server, name, url, serviceRole, service, connect } = await inboxDatabase();
     const [late, odd] = [`Late-${name}`, "$body$%s\\é=/"];

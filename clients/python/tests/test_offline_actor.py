@@ -110,7 +110,7 @@ def test_a_message_has_the_arguments_in_order_up_to_the_last_given_one(args: Any
         (Show.undeclared, [], "Show.undeclared is no method of the actor Show"),
         (Show.on_alarm, [], "Show.on_alarm is no method"),
         (Till.add, [], "Till.add is no method of the actor Show"),
-        ("reserve", [], "str is no method"),
+        ("reserve", [], "the string 'reserve' is no method"),
     ],
 )
 def test_a_wrong_call_is_not_sent(method: Any, args: list[object], problem: str) -> None:

@@ -81,6 +81,8 @@ class ActorDeclaration:
         if callable(function) and (method := self._methods.get(function)):
             return method
         given, name = getattr(function, "__qualname__", type(function).__name__), self._kind.__name__
+        if isinstance(function, str):
+            given = f"the string {function!r}"
         raise TypeError(f"{given} is no method of the actor {name}: pass {name}.NAME, which has @hedgerow.method")
 
     def state_of(self, key: str, text: str | None) -> Any:

@@ -37,6 +37,22 @@ def send_mail(held: hedgerow.Held) -> None:
     print("the mailer has", Order.objects.count(), "order")
 `;
 
+const SLOW_ACTOR = `
+import dataclasses, time
+@hedgerow.actor("slow/")
+@dataclasses.dataclass
+class Slow:
+    is_done: bool = False
+    @hedgerow.method
+    def work(self, step: hedgerow.Step, seconds: int) -> None:
+        print("working for", seconds)
+        time.sleep(seconds)
+        self.is_done = True
+    @hedgerow.method
+    def outlast(self, step: hedgerow.Step) -> None:
+        step.lost.wait()
+`;
+
 shopTest(`${PAGE}, "shop": its tests and those of the helpers reach no cluster`, async (shop) => {
   const connections = await addAppTests(shop);
   expect(await shop.run("python manage.py test")).toContain(`Ran ${APP_TESTS} tests`);
@@ -80,6 +96,7 @@ shopTest(`${PAGE}, "mysite": on SQLite dev runs, and a queued call names the fix
   await shop.append("shop/jobs.py", NEW_ACTOR);
   const dev = shop.start(commandOf("develop"));
   await untilPrinted(dev, "The worker runs");
+  expect(outputOf(dev)).toContain("Without PostgreSQL, queue_call fails");
   const calls = `from hedgerow.django import *; from shop.jobs import Bell
 get_actor(Bell, 1).call(Bell.start)
 queue_call(Bell, 1, Bell.start)`;
@@ -100,6 +117,40 @@ shopTest("a worker warns at its start if the nodes use another database", async 
   const warning = await shop.startWorker();
   expect(await stop(warning)).toBe(0);
   expect(outputOf(warning)).toContain("since the nodes use another database");
+});
+
+shopTest(
+  "a stopping worker stores a slow step, and logs a step that ends too late",
+  async (shop) => {
+    await shop.append("shop/jobs.py", SLOW_ACTOR);
+    const dev = shop.start(`${commandOf("develop")} --noreload`);
+    await untilPrinted(dev, "The worker runs");
+    const imports = "from hedgerow.django import *; from shop.jobs import Slow";
+    const caller = shop.start(
+      "python manage.py shell -v 0 -c",
+      `${imports}
+import contextlib, hedgerow
+with contextlib.suppress(hedgerow.HedgerowError):
+    get_actor(Slow, 1, timeout=3).call(Slow.outlast)
+queue_call(Slow, 2, Slow.work, 2)
+queue_call(Slow, 3, Slow.work, 600)`,
+    );
+    await untilPrinted(dev, "working for", 2);
+    expect(await stop(dev)).toBe(0);
+    expect(await caller.ended()).toBe(0);
+    expect(outputOf(dev)).toContain("Slow.outlast of 'slow/1' has ended too late");
+    expect(outputOf(dev)).toContain("the client closes while a handler runs");
+    const waiting = await shop.sql("SELECT key FROM hedgerow.logtable_inbox");
+    expect(waiting).toEqual([{ key: "slow/3" }]);
+  },
+);
+
+shopTest("without a node or a token, the error names the app's own fix", async (shop) => {
+  const read = "from hedgerow.django import cluster; cluster.get('a', timeout=3)";
+  expect(await shop.shell(read, 1)).toContain('as with "manage.py hedgerow dev"');
+  await shop.startNode();
+  shop.env.HEDGEROW_TOKEN = "";
+  expect(await shop.run(commandOf("worker"), 1)).toContain("set HEDGEROW_TOKEN");
 });
 
 shopTest("dev refuses another machine's cluster, and a wrong setting is named", async (shop) => {

@@ -7,6 +7,7 @@ from datetime import timedelta
 from unittest import mock
 
 from django.core import mail
+from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TestCase, TransactionTestCase
 
@@ -97,6 +98,10 @@ class PlainTests(Rules, TestCase):
     def test_a_job_leaves_the_connection_open(self):
         report_sales(mock.Mock())
         self.assertEqual(Show.objects.count(), 0)
+
+    def test_the_command_starts_no_worker(self):
+        with self.assertRaisesRegex(CommandError, "NodeTestCase"):
+            call_command("hedgerow", "worker")
 
     def test_other_calls_name_the_fix_and_can_be_mocked(self):
         with self.assertRaisesRegex(hedgerow.NotSupportedError, "NodeTestCase"):

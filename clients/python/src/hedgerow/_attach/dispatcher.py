@@ -37,6 +37,8 @@ class Dispatcher:
     ) -> None:
         self.idle = asyncio.Event()
         self.idle.set()
+        self.logs_discards = False
+        """Whether a step that returns after its `lost` gets a warning."""
         self._node = node
         self._handlers = handlers
         self._step_handlers = step_handlers
@@ -132,6 +134,8 @@ class Dispatcher:
     def _finish(self, call: HandlerCall, reply: object, error: BaseException | None) -> None:
         delivery = call.delivery
         call.finish(reply, error)
+        if self.logs_discards:
+            call.warn_if_discarded(reply)
         if self._worker_steps.get(delivery.key) is call:
             del self._worker_steps[delivery.key]
             if call in self._fenced:

@@ -148,6 +148,10 @@ class HandlerCall:
         if self.grant is not None:
             self.grant.release()
 
+    def warn_if_discarded(self, returned: object) -> None:
+        if isinstance(returned, StepResult) and (reason := self.lost.reason):
+            logger.warning("%s has ended too late, so its state was not stored: %s", self._name, reason.message)
+
     def _was_interrupted(self, error: BaseException | None) -> bool | None:
         """None after a cancellation without a loss, since the end of `asyncio.run` cancels before the client closes."""
         return self._source.is_set() or (None if isinstance(error, asyncio.CancelledError) else False)

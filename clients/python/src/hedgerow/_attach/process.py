@@ -100,6 +100,7 @@ class AttachedProcess:
         self._outages = OutageLog(connection.address)
         self._retries = WorkerRetries(calls)
         self._closed = Signal()
+        self._drain_timeout: float = _DRAIN_TIMEOUT
 
     @property
     def attachment(self) -> Attachment | None:
@@ -148,6 +149,11 @@ class AttachedProcess:
 
     def start_handlers(self) -> None:
         self._may_handle.set()
+
+    def expect_unstoppable_steps(self) -> None:
+        """For a worker whose handlers ignore `lost`. `close` lets them finish, and each discarded result is logged."""
+        self._drain_timeout = WORK_CLOSE_TIMEOUT
+        self._dispatcher.logs_discards = True
 
     def grant_of(self, key: str | None) -> Grant | None:
         """Returns the grant of a key, or for None the leadership. Any thread may call it."""
@@ -212,7 +218,7 @@ class AttachedProcess:
         """
         self._dispatcher.close()
         if not self._dispatcher.idle.is_set():
-            await wait_for_event(self._dispatcher.idle, _DRAIN_TIMEOUT)
+            await wait_for_event(self._dispatcher.idle, self._drain_timeout)
         self._closed.abort(reason := closed_error())
         self._settled.set()
         if self._attaching is not None:
@@ -223,9 +229,11 @@ class AttachedProcess:
             attachment.grants.close(CLIENT_CLOSED)
             attachment.renew_soon()
         self._dispatcher.abort_all(reason)
+        # A longer drain shortens this wait, since the process must detach before `close_on_signal` ends it.
+        time_left = WORK_CLOSE_TIMEOUT - (self._drain_timeout - _DRAIN_TIMEOUT)
         with self._calls.waits.ending_if_stuck():
             _, has_ended = await asyncio.gather(
-                self._tasks.close(WORK_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, WORK_CLOSE_TIMEOUT)
+                self._tasks.close(WORK_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, time_left)
             )
         if not has_ended:
             logger.warning("the client closes while a handler runs: return when `lost` is set")

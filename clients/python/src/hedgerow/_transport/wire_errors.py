@@ -44,6 +44,9 @@ _NEVER_FORWARDED = re.compile(
 """The pages of a 503 which prove that no node got the request. Platforms also send that status if a node dies during a
 call, and so does Envoy with other reasons. After its own retries Envoy names only the last reason."""
 
+dev_command = "hedgerow dev"
+"""The command that starts a node in development. The Django app replaces it with its own."""
+
 
 def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
     """The error of a unary call whose response has no result."""
@@ -108,7 +111,7 @@ def connection_error(address: str, cause: BaseException) -> HedgerowError:
         fix = "check that its node runs, or raise the timeout"
         return HedgerowError("timeout", f"{address} did not respond in time: {fix}")
     if isinstance(cause, ConnectionError):
-        fix = 'start a node there, as with "hedgerow dev", or correct the address'
+        fix = f'start a node there, as with "{dev_command}", or correct the address'
         if "certificate" in str(cause):
             fix = "pass its authority as ca_file, and use a host name of its certificate"
         return HedgerowError("unavailable", f"cannot connect to {address} ({cause}): {fix}")

@@ -13,6 +13,7 @@ from .._actors.declaration import declaration_of
 from .._actors.decorators import Actor, CalledMethod, Result
 from .._actors.handles import ActorHandle
 from .._actors.queued_call import queue_function_name, queued_call
+from .._arguments import Seconds
 from .._cluster import Cluster, connect
 from ._settings import is_testing, read_settings
 
@@ -50,9 +51,9 @@ cluster = cast(Cluster, _CurrentCluster())
 """The process's client, which any thread may use. It connects at its first call. Tests reach no real cluster."""
 
 
-def get_actor(kind: type[Actor], id: Id) -> ActorHandle[Actor]:
+def get_actor(kind: type[Actor], id: Id, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
     """Returns the handle of one actor, as `cluster.actor` does. The id may be a primary key."""
-    return cluster.actor(kind, _text_of(id))
+    return cluster.actor(kind, _text_of(id), timeout=timeout)
 
 
 def queue_call(

@@ -71,11 +71,8 @@ def discover() -> dict[str, type]:
     names = [f"{app.name}.{end}" for app in installed for end in _MODULES if module_has_submodule(app.module, end)]
     for name in names:
         for kind in vars(import_module(name)).values():
-            if (
-                issubclass(type(kind), type)
-                and _DECLARATION in vars(kind)
-                and f"{kind.__module__}.".startswith(f"{name}.")
-            ):
+            is_actor = issubclass(type(kind), type) and _DECLARATION in vars(kind)
+            if is_actor and f"{kind.__module__}.".startswith(f"{name}."):
                 prefix = declaration_of(kind).prefix
                 if (first := actors.setdefault(prefix, kind)) is not kind:
                     problem = f"{_path_of(first)} and {_path_of(kind)} both have the prefix {prefix!r}"

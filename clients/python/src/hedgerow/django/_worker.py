@@ -23,11 +23,13 @@ _threads = threading.local()
 @contextmanager
 def running_worker(address: str, actors: Mapping[str, type], **options: Any) -> Generator[Cluster]:
     """`options` are those of `connect`. Without actors the worker does not attach, so any node serves it."""
+    client: Cluster
     if actors:
         threads = read_settings().threads
-        client: Cluster = attach(
+        client = attach(
             address, actors=actors.values(), max_handler_threads=threads, handler_context=_as_request, **options
         )
+        client._async._process.expect_unstoppable_steps()
     else:
         client = connect(address, **options)
     worker_clients[os.getpid()] = client

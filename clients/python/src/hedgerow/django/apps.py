@@ -2,6 +2,7 @@
 
 from django.apps import AppConfig
 
+from .._transport import wire_errors
 from ._settings import read_settings
 
 
@@ -11,3 +12,4 @@ class HedgerowConfig(AppConfig):
 
     def ready(self) -> None:
         read_settings()  # a wrong setting fails the start, not the first request
+        wire_errors.dev_command = "manage.py hedgerow dev"

@@ -11,12 +11,12 @@ from django.db import DatabaseError, OperationalError, connections
 
 from ...._actors.inbox_check import find_inbox_problem
 from ...._cluster import Cluster
-from ...._errors import HedgerowError, StoppedError
+from ...._errors import HedgerowError, StoppedError, UnauthenticatedError
 from ....testing import _find_command
 from ..._declarations import discover, schedules, tasks
 from ..._node import store_flags
 from ..._reloader import project_folder, run_with_reloads
-from ..._settings import read_settings
+from ..._settings import is_testing, read_settings
 from ..._worker import running_worker
 
 
@@ -29,6 +29,8 @@ class Command(BaseCommand):
         parser.add_argument("--noreload", action="store_true", help="do not restart after an edit")
 
     def handle(self, *args: str, mode: str, noreload: bool, **options: Any) -> None:
+        if is_testing():
+            raise CommandError("a test must not run a worker of your cluster: use hedgerow.django.testing.NodeTestCase")
         if mode == "dev" and not noreload:
             run_with_reloads("--noreload")
             return
@@ -47,6 +49,8 @@ class Command(BaseCommand):
                 self._check_inbox(client, list(actors))
                 self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")
                 client.wait_closed()
+        except UnauthenticatedError as error:
+            raise CommandError('the nodes need a valid token: set HEDGEROW_TOKEN or HEDGEROW["TOKEN"]') from error
         except (HedgerowError, OperationalError) as error:
             raise CommandError(error) from error
 
@@ -64,8 +68,8 @@ class Command(BaseCommand):
                 flags += stack.enter_context(store_flags(connection, found.schema))
                 place = f"the schema {found.schema} of the project's database"
             else:
-                place = str(project_folder() / "hedgerow.db")
-                flags += ["--store", f"sqlite:{place}"]
+                flags += ["--store", f"sqlite:{project_folder() / 'hedgerow.db'}"]
+                place = "hedgerow.db. Without PostgreSQL, queue_call fails"
             try:
                 command = [*_find_command(), "test-node", *flags]
             except RuntimeError as error:

@@ -365,11 +365,15 @@ func (n *AttachedNode) reportExpiry(subjects []grantSubject, lease time.Duration
 		shards--
 	}
 	reason = expiryReason(blocked)
+	problem := "this process has lost grants that were not renewed in time"
 	fields := []any{"leadership", leads, "shards", shards, "reason", reason}
+	if n.grants.settings.GetIsWorker() {
+		problem, fields = "the worker's lease was not renewed in time", []any{"reason", reason}
+	}
 	if blocked > 0 {
 		fields = append(fields, "blocked", blocked)
 	}
-	go n.logger.Warn("this process has lost grants that were not renewed in time", fields...)
+	go n.logger.Warn(problem, fields...)
 	return reason
 }
 

@@ -52,7 +52,7 @@ func (g *attachedGrant) lose(reason string) {
 	defer g.set.mu.Unlock()
 	if g.set.held[g.subject] == g {
 		g.set.table.lose(g.subject)
-		g.set.loseLocked([]grantSubject{g.subject}, lostGrantError(reason))
+		g.set.loseLocked([]grantSubject{g.subject}, g.set.lostErrorLocked(reason))
 	}
 }
 

@@ -99,7 +99,7 @@ func (s *grantSet) apply(sequence uint64, sentAt time.Time, response *pb.RenewAt
 	s.expireLocked()
 	lost, gained := s.table.apply(sequence, sentAt, response)
 	if s.state == grantsOpen {
-		s.loseLocked(lost, lostGrantError("the node has withdrawn it"))
+		s.loseLocked(lost, s.lostErrorLocked("the node has withdrawn it"))
 		s.gainLocked(gained)
 		s.expireLocked()
 	}
@@ -109,7 +109,7 @@ func (s *grantSet) apply(sequence uint64, sentAt time.Time, response *pb.RenewAt
 func (s *grantSet) drop(reason *Error) {
 	s.mu.Lock()
 	s.expireLocked() // logs the grants whose time was over first, as after a block
-	s.dropLocked(lostGrantError(reason.Message))
+	s.dropLocked(s.lostErrorLocked(reason.Message))
 	ending := slices.Collect(maps.Values(s.ending))
 	s.mu.Unlock()
 	for _, g := range ending {
@@ -231,7 +231,7 @@ func (s *grantSet) expireLocked() {
 		return
 	}
 	if expired := s.table.expire(); len(expired) > 0 {
-		s.loseLocked(expired, lostGrantError(s.onExpiry(expired, s.table.shortestLease(expired))))
+		s.loseLocked(expired, s.lostErrorLocked(s.onExpiry(expired, s.table.shortestLease(expired))))
 	}
 	if len(s.held) == 0 {
 		return
@@ -377,11 +377,13 @@ func notifyOwned(observers []*ownedObserver, change OwnedChange) {
 	}
 }
 
-func lostGrantError(reason string) func(grantSubject) error {
+func (s *grantSet) lostErrorLocked(reason string) func(grantSubject) error {
 	return func(subject grantSubject) error {
 		what := fmt.Sprint("shard ", subject)
 		if subject == leadership {
 			what = "the leadership"
+		} else if s.settings.GetIsWorker() {
+			what = "the worker's lease"
 		}
 		return newError(ErrClaimLost, nil, "%s is lost: %s", what, reason)
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	pb "hedgerow/hedgerowv1"
@@ -103,5 +105,18 @@ func TestResultsShareRequestsWithinTheirLimits(t *testing.T) {
 	}
 	if want := []int{256, 44, 1, 2, 1}; !slices.Equal(counts, want) {
 		t.Fatalf("got %v, want %v", counts, want)
+	}
+}
+
+func TestWorkerLosesItsLeaseAndNoShard(t *testing.T) {
+	t.Parallel()
+	grants := newGrantSet(func() {}, func([]grantSubject, time.Duration) string { return "expired" }, &serialQueue{gate: &gate{}})
+	defer grants.close()
+	grants.begin(&pb.AttachResponse{IsWorker: proto.Bool(true)})
+	grants.apply(1, time.Now(), granting("", "1"))
+	grant := grants.find(func(uint32) grantSubject { return 3 })
+	grants.apply(2, time.Now(), granting("", ""))
+	if cause := context.Cause(grant.ctx); !strings.Contains(fmt.Sprint(cause), "the worker's lease is lost") {
+		t.Fatalf("the cause is %v", cause)
 	}
 }

@@ -30,6 +30,8 @@ export interface AttachNode {
   /** Its members throw `not_supported` without a store. */
   readonly rotation: Pick<LeaderRotation, "onTaskKeepsFailing">;
   readonly userHandlers: Pick<UserHandlers, "announce" | "isServed" | "spreading">;
+  /** null without `--workers`. */
+  readonly workers: object | null;
   readonly clientMemory: ClientMemory;
   /** Issues ids by which any member finds this node. */
   readonly forwarder: { newId(): string };

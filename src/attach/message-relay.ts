@@ -103,11 +103,13 @@ export class MessageRelay {
   }
 
   async onSend(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
+    this.#checkMayHave("onSend", "call an actor, or publish to a topic");
     const message = this.#messageOf(DeliveryKind.SEND, data, context);
     return (await this.#relay(this.#toLeader, message)).value;
   }
 
   async onKey(data: Uint8Array, context: MessageContext & OwnedKey): Promise<Uint8Array> {
+    this.#checkMayHave("onKey", "make the key an actor");
     return (await this.#relay(this.#toOwner, this.#keyMessageOf(data, context))).value;
   }
 
@@ -145,6 +147,19 @@ export class MessageRelay {
   /** Tells the processes that they may have missed a broadcast. */
   reportGap(): void {
     for (const { outbox } of this.#broadcastReceivers()) outbox.reportGap();
+  }
+
+  /**
+   * Throws a `RelayError` with `no_handler` on a node with `--workers`, since no worker has this handler. If a sidecar of
+   * the cluster has it, the message waits, since the leadership or the key may pass to that sidecar.
+   */
+  #checkMayHave(handler: "onSend" | "onKey", fix: string): void {
+    const { workers, userHandlers, config } = this.options.node;
+    if (workers === null || userHandlers.isServed(handler)) return;
+    const { what } = handler === "onSend" ? this.#toLeader : this.#toOwner;
+    const problem = `${config.address} has --workers, and a worker runs only actors`;
+    const message = `${what}: ${problem}: ${fix}, or use sidecars with ${handler}`;
+    throw new RelayError(new HedgerowError("no_handler", message));
   }
 
   #keyMessageOf(data: Uint8Array, context: MessageContext & OwnedKey): OutgoingMessage {

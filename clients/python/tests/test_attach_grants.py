@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from unittest.mock import patch
 
+import pytest
 from protobuf.wkt import Duration
 
 from hedgerow._attach.grant import LEADERSHIP, Grant
@@ -13,11 +14,11 @@ from hedgerow._transport.block_meter import BlockMeter
 
 
 class Process:
-    def __init__(self) -> None:
+    def __init__(self, is_worker: bool = False) -> None:
         self.time = 100.0
         self.changes: list[tuple[list[str], list[str]]] = []
         self.grants = Grants(
-            pb.AttachResponse(leader_lock="leader", shards=7, shard_lock_prefix="shard/"),
+            pb.AttachResponse(leader_lock="leader", shards=7, shard_lock_prefix="shard/", is_worker=is_worker),
             lambda gained, lost: self.changes.append(([each.token for each in gained], [each.token for each in lost])),
             lambda: None,
             BlockMeter(),
@@ -85,3 +86,15 @@ async def test_after_close_nothing_is_gained(process: Process) -> None:
     process.grants.close("the client is closed")
     process.apply(1, 100, {1: "a"}, leader="t")
     assert (process.changes, process.grants.applied) == ([], 1)
+
+
+def test_the_log_of_a_worker_names_its_lease_and_no_shard(caplog: pytest.LogCaptureFixture) -> None:
+    async def main() -> None:
+        process = Process(is_worker=True)
+        with patch("hedgerow._attach.grant.now", lambda: process.time):
+            process.apply(1, 100, {7: "a"})
+            process.time = 110
+            process.apply(2, 110, {})
+
+    asyncio.run(main())
+    assert caplog.messages == ["the worker's lease is lost: not renewed in time"]

@@ -269,7 +269,10 @@ export class AttachedMember {
         this.#notifyOwned(grants, []);
       },
       onLost: (grants) => this.#notifyOwned([], grants),
-      onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
+      onExpired: (grants, blockedMs) =>
+        node.isWorker
+          ? this.#outages.workerExpired(blockedMs)
+          : this.#outages.expired(grants, blockedMs),
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onRenewed: (unserved) =>
         this.#readiness.onRenewed(unserved, this.#roles.unsupportedError(node) === null),

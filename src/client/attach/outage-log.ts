@@ -50,6 +50,17 @@ export class OutageLog {
     }
   }
 
+  /** Like `expired`, for a worker, whose only grant is its lease. */
+  workerExpired(blockedMs: number): void {
+    const problem = "the worker's lease was not renewed in time";
+    if (blockedMs > 0) {
+      const fields = { blockedMs: Math.round(blockedMs) };
+      this.logger.warn(`${problem}, since this process was blocked: ${BLOCKED_FIX}`, fields);
+    } else {
+      this.logger.warn(`${problem}: check the nodes, their database and the network`);
+    }
+  }
+
   succeeded(method: string): void {
     if (!this.#failing.delete(method) || this.#failing.size > 0) return;
     this.#logged.clear();

@@ -25,6 +25,23 @@ test("one worker behind a balancer runs the messages and alarms of all owners", 
   expect(story.wrong).toEqual([]);
 });
 
+test("a message that no worker can take fails at once, with its fix", () => {
+  const story = new WorkerStory({ configure: () => ({ onSend: undefined }) });
+  story.addWorker();
+  const sentAt = story.now;
+  for (const from of story.cluster.nodes) {
+    expect(story.outcome(story.start("gmaes/1", "move", { from })).error).toMatchObject({
+      code: "no_handler",
+      message: expect.stringMatching(/under no state prefix .*states add.* has --workers/),
+    });
+    expect(story.outcome(from.core.messaging.send("move", {})).error).toMatchObject({
+      code: "no_handler",
+      message: expect.stringMatching(/has --workers.*: call an actor/),
+    });
+  }
+  expect(story.now - sentAt).toBeLessThan(500);
+});
+
 test("no node owns a key before the first worker, and then each node does", () => {
   const story = new WorkerStory();
   story.pass(2 * LEASE_MS);
@@ -49,7 +66,7 @@ test("a worker's start, stop or crash moves no shard, even if it was the last wo
 
 test("a worker that is cut off aborts its step before its attachment expires, and refuses a late delivery", () => {
   const story = new WorkerStory();
-  const { link } = story.addWorker();
+  const { link, warnings } = story.addWorker();
   let abortedAt = Infinity;
   story.handlers.beforeMessage = (step) =>
     untilAborted(step).finally(() => (abortedAt = story.now));
@@ -61,6 +78,8 @@ test("a worker that is cut off aborts its step before its attachment expires, an
   expect(story.outcome(first).error?.code).toBe("handler_failed");
   expect(abortedAt).toBeLessThan(story.now);
   expect([story.value(late), story.handlers.seen]).toEqual(["handler_failed", [0]]);
+  expect(warnings.join()).toContain("the worker's lease was not renewed in time");
+  expect(warnings.join()).not.toMatch(/shard|grant/);
 });
 
 test("a closing worker ends its quick step, and its slow one runs again in another worker", () => {

@@ -24,6 +24,7 @@ export class SimulatedWorker {
   readonly member: AttachedMember;
   /** The lines that the client has logged as errors. */
   readonly errors: string[] = [];
+  readonly warnings: string[] = [];
   #isClosing = false;
 
   constructor(
@@ -42,6 +43,7 @@ export class SimulatedWorker {
       runtime: { clock: this.machine, random: prng.fork() },
       logger: {
         ...silentLogger,
+        warn: (text, fields) => void this.warnings.push(`${text} ${Object.keys(fields ?? {})}`),
         error: (text, fields) => void this.errors.push(`${name}: ${text} ${fields?.error}`),
       },
       calls: this.link,

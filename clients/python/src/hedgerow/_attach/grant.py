@@ -15,6 +15,7 @@ LEADERSHIP = -1
 WORK_STOP_TIMEOUT = 1
 """Maximum seconds for which a lost grant stays in use. Work that ignores its signal delays the next holder little."""
 NOT_RENEWED = "not renewed in time"
+WORKER_LOSS = "the worker's lease is lost"
 
 
 class Lease:
@@ -55,7 +56,15 @@ class Lease:
 class Grant:
     """A grant is in use while it is held, and after that until its work has ended or had its second."""
 
-    def __init__(self, slot: int, name: str, token: str, lease: Lease, on_unused: Callable[["Grant"], None]) -> None:
+    def __init__(
+        self,
+        slot: int,
+        name: str,
+        token: str,
+        lease: Lease,
+        on_unused: Callable[["Grant"], None],
+        is_worker: bool = False,
+    ) -> None:
         self.slot = slot
         self.name = name
         """Name of the lock, for a fence."""
@@ -65,7 +74,8 @@ class Grant:
         self.announced = asyncio.Event()
         """Set when the observers know the grant. They must drop the state of an earlier token before work starts."""
         self._on_unused = on_unused
-        self._loss = "the leadership is lost" if slot == LEADERSHIP else f"shard {slot} is lost"
+        loss = "the leadership is lost" if slot == LEADERSHIP else f"shard {slot} is lost"
+        self._loss = WORKER_LOSS if is_worker else loss
         self._users = 1
         self._timer: Timer | None = None
 

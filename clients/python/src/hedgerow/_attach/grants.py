@@ -10,7 +10,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._runtime.timers import Timer
 from .._transport.block_meter import BlockMeter
-from .grant import LEADERSHIP, NOT_RENEWED, Grant, Lease
+from .grant import LEADERSHIP, NOT_RENEWED, WORKER_LOSS, Grant, Lease
 
 _MAX_TICK_INTERVAL = 1
 """Maximum seconds between two checks of the leases. Timers do not count a suspend of the machine."""
@@ -92,7 +92,7 @@ class Grants:
             lease = self._leader_lease if slot == LEADERSHIP else self._shards_lease
             if lease.remaining() and not self._is_closed:
                 name = self._node.leader_lock if slot == LEADERSHIP else f"{self._node.shard_lock_prefix}{slot}"
-                self._held[slot] = grant = Grant(slot, name, token, lease, self._forget)
+                self._held[slot] = grant = Grant(slot, name, token, lease, self._forget, self._node.is_worker)
                 self._in_use[grant] = None
                 gained.append(grant)
         if gained:
@@ -102,8 +102,9 @@ class Grants:
     def _lose(self, lost: Sequence[Grant], reason: str) -> None:
         for (lease, leads), count in Counter((grant.lease, grant.slot == LEADERSHIP) for grant in lost).items():
             if lease.has_expired():
-                loss = "the leadership is" if leads else "1 shard is" if count == 1 else f"{count} shards are"
-                logger.warning("%s", lease.expiry_error(f"{loss} lost").message)
+                subject = "the leadership is" if leads else "1 shard is" if count == 1 else f"{count} shards are"
+                loss = WORKER_LOSS if self._node.is_worker else f"{subject} lost"
+                logger.warning("%s", lease.expiry_error(loss).message)
         for grant in lost:
             del self._held[grant.slot]
             grant.lose(reason)

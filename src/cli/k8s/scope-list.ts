@@ -28,7 +28,7 @@ export const scopeList = {
 
 function problemOf(name: string, right: string): string | null {
   if (name === "")
-    return "give a name of up to 15 letters, digits, - and _, and one right, as in billing=rw:subscriptions/*";
+    return "give a name of up to 15 letters, digits, - and _, and one right, and repeat the name for each further right, as in billing=rw:subscriptions/*,billing=call:orders/*";
   if (Object.values(SECRET_KEYS).includes(tokenKeyOf(name)))
     return `the Secret already has the key ${tokenKeyOf(name)}: give the scope another name`;
   const entry = parseEntry(right);

@@ -57,7 +57,7 @@ const servesEach = each<StateHandler>((scope, { prefix }) =>
     ? null
     : scope.refusalError(
         `serve ${JSON.stringify(prefix.slice(0, MAX_NAME_BYTES))}`,
-        "give its line in the nodes' tokens rw for that whole prefix",
+        "give its line in the nodes' tokens rw for that whole prefix, or correct the prefix",
       ),
 );
 

@@ -1,7 +1,8 @@
 import { describeStatePrefixes } from "./prefix-checks.ts";
 
 /** The fix for handlers of states on a node whose keys have no owners. */
-export const NO_SHARDS_FIX = "start all nodes with a store and --shards, such as 251";
+export const NO_SHARDS_FIX =
+  "start all nodes with a store and --shards, such as 251, or with --workers";
 
 /** The fix for a handler whose prefix the cluster lacks. A new actor is the usual cause, so adding comes first. */
 export function missingPrefixFix(prefix: string): string {

@@ -28,7 +28,8 @@ export function statePrefixesProblem(prefixes: readonly string[]): string | null
     if (problem !== null) return problem;
     const other = unique.slice(0, i).find((earlier) => prefixesOverlap(earlier, prefix));
     if (other === undefined) continue;
-    const fix = "choose a prefix that shares no key with another";
+    const fix =
+      "choose a prefix that shares no key with another, or drop a mistaken one with `hedgerow states remove`";
     return `the state prefix ${JSON.stringify(prefix)} overlaps ${JSON.stringify(other)}: ${fix}`;
   }
   return null;

@@ -1,7 +1,7 @@
 /** The causes of late alarms, each with its fix. */
 export const LATE_CAUSES = {
   "no-shards":
-    "the leader runs without shards, and knows no owner: give all nodes the same --shards",
+    "the leader runs without shards, and knows no owner: give all nodes the same --shards, or --workers",
   "no-owner":
     "no node owns their keys: start a service with these actors, or see `hedgerow doctor`",
   "no-handler":

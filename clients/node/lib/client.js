@@ -14702,6 +14702,15 @@ class OutageLog {
       this.logger.warn(`grants were not renewed in time: ${fix}`, fields);
     }
   }
+  workerExpired(blockedMs) {
+    const problem = "the worker's lease was not renewed in time";
+    if (blockedMs > 0) {
+      const fields = { blockedMs: Math.round(blockedMs) };
+      this.logger.warn(`${problem}, since this process was blocked: ${BLOCKED_FIX}`, fields);
+    } else {
+      this.logger.warn(`${problem}: check the nodes, their database and the network`);
+    }
+  }
   succeeded(method) {
     if (!this.#failing.delete(method) || this.#failing.size > 0)
       return;
@@ -14926,7 +14935,7 @@ class AttachedMember {
         this.#notifyOwned(grants, []);
       },
       onLost: (grants) => this.#notifyOwned([], grants),
-      onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
+      onExpired: (grants, blockedMs) => node.isWorker ? this.#outages.workerExpired(blockedMs) : this.#outages.expired(grants, blockedMs),
       onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onRenewed: (unserved) => this.#readiness.onRenewed(unserved, this.#roles.unsupportedError(node) === null),
       onMembers: (members) => this.#setMembers(members),

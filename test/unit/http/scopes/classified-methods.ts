@@ -162,7 +162,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   finishRun: named("write", "token outcome error ownTimer", { token: "1", outcome: "ok" }),
   attach: {
     names: { "stateHandlers.handlers.prefix": "write prefix" },
-    others: `process allowsUnserved knowsWorkers ${within(
+    others: `process allowsUnserved knowsWorkers wasWorker ${within(
       "stateHandlers.handlers",
       `handlesAlarm alarmTimeoutMs version maxConcurrentAlarms maxThreads methods.names ${ALARM_POLICIES}`,
     )}`,

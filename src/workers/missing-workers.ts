@@ -1,19 +1,21 @@
 import { MAX_WAIT_SHARE } from "../attach/process-waiters.ts";
-import { ConditionVariable } from "../concurrency/condition-variable.ts";
 import { HedgerowError } from "../errors.ts";
 import type { Owners } from "../owners/owners.ts";
 import { refusedAtStopError } from "../rpc/server.ts";
+import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
+import type { SlowStart } from "./slow-start.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
 
-/** Milliseconds between the checks for the changes that no list reports, such as a sidecar that has become an owner. */
-const CHECK_EVERY_MS = 100;
+/** Milliseconds between the checks whether waiting messages may go on. */
+const CHECK_EVERY_MS = 50;
 
 interface MissingWorkersOptions {
   readonly clock: Clock;
   readonly self: string;
   readonly directory: WorkerDirectory;
+  readonly slowStart: SlowStart;
   readonly owners: Pick<Owners, "ownerAddresses">;
 }
 
@@ -22,17 +24,18 @@ interface MissingWorkersOptions {
  * call and a read, and behind a due alarm several of them a second. Thousands may wait for a service that is down.
  */
 export class MissingWorkers {
-  /** By prefix, so the workers of other services wake none of these messages. */
-  readonly #waiters = new Map<string, { readonly changed: ConditionVariable; count: number }>();
+  /** The functions that let the waiting messages go on, oldest first, by prefix. No set is empty. */
+  readonly #waiters = new Map<string, Set<() => void>>();
+  /** The messages that have had their turn. They do not wait behind the others again. */
+  readonly #released = new WeakSet<Operation>();
   #nextCheck: Timer | null = null;
 
-  constructor(private readonly options: MissingWorkersOptions) {
-    options.directory.observe(() => this.#wakeServed());
-  }
+  constructor(private readonly options: MissingWorkersOptions) {}
 
   /** Returns undefined if the message may go to its owner now. Rejects with `unavailable` shortly before its timeout. */
   hold(prefix: string, operation: Operation): Promise<void> | undefined {
-    return this.#isMissing(prefix) ? this.#wait(prefix, operation) : undefined;
+    const isBehindOthers = this.#waiters.has(prefix) && !this.#released.has(operation);
+    return isBehindOthers || this.#isMissing(prefix) ? this.#wait(prefix, operation) : undefined;
   }
 
   /** An owner may have a process that this node does not see, if it is a sidecar, or if a link is cut. */
@@ -44,32 +47,37 @@ export class MissingWorkers {
 
   async #wait(prefix: string, operation: Operation): Promise<void> {
     const { clock } = this.options;
-    const until = operation.deadline - (1 - MAX_WAIT_SHARE) * operation.timeoutMs;
-    const waiters = this.#waiters.getOrInsertComputed(prefix, () => ({
-      changed: new ConditionVariable(clock),
-      count: 0,
-    }));
-    waiters.count++;
+    const waitMs = operation.remainingMs() - (1 - MAX_WAIT_SHARE) * operation.timeoutMs;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const release = () => resolve(true);
+    const waiters = this.#waiters.getOrInsertComputed(prefix, () => new Set()).add(release);
+    const timer = clock.schedule(Math.max(0, waitMs), () => resolve(false));
+    const unfollow = onAbort(operation.signal, () => resolve(false));
     this.#checkLater();
-    await waiters.changed.wait(Math.max(0, until - clock.now()), operation.signal);
-    if (--waiters.count === 0) this.#waiters.delete(prefix);
+    const isReleased = await promise;
+    timer.cancel();
+    unfollow();
+    waiters.delete(release);
+    if (waiters.size === 0) this.#waiters.delete(prefix);
     if (operation.ended?.code === "stopped") throw refusedAtStopError();
     if (operation.ended?.code === "canceled") throw operation.ended;
-    if (this.#isMissing(prefix) && clock.now() >= until - 1)
-      throw noWorkerError(prefix, operation.deadline - clock.now());
+    if (!isReleased) throw noWorkerError(prefix, operation.remainingMs());
+    this.#released.add(operation);
   }
 
   #checkLater(): void {
     this.#nextCheck ??= this.options.clock.schedule(CHECK_EVERY_MS, () => {
       this.#nextCheck = null;
-      this.#wakeServed();
+      for (const [prefix, waiters] of this.#waiters) this.#release(prefix, waiters);
       if (this.#waiters.size > 0) this.#checkLater();
     });
   }
 
-  #wakeServed(): void {
-    for (const [prefix, { changed }] of this.#waiters)
-      if (!this.#isMissing(prefix)) changed.wakeAll();
+  #release(prefix: string, waiters: ReadonlySet<() => void>): void {
+    if (this.#isMissing(prefix)) return;
+    const { directory, slowStart } = this.options;
+    const limit = directory.workersOf(prefix).count > 0 ? slowStart.limitOf(prefix) : Infinity;
+    for (const release of waiters.values().take(Math.min(limit, waiters.size))) release();
   }
 }
 

@@ -19,6 +19,7 @@ import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
 import { sidecarWorkError } from "./older-clients.ts";
+import { SlowStart } from "./slow-start.ts";
 import type { Worker } from "./worker.ts";
 import { WorkerDirectory } from "./worker-directory.ts";
 import { checkWorkerHandlers } from "./worker-group.ts";
@@ -84,8 +85,9 @@ export class WorkerServer extends AttachServer {
     this.directory = directory;
     this.homes = new HomeCalls({ ...shared, directory, home });
     const limits = new OwnerLimits(owners, sharding?.shards ?? 1);
-    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits });
-    const missing = new MissingWorkers({ ...shared, directory, owners });
+    const slowStart = new SlowStart(runtime.clock, directory);
+    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits, slowStart });
+    const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
     owners.messages.dividesByPrefix = true;
     owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });

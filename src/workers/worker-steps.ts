@@ -15,6 +15,7 @@ import type { HomeCalls } from "./home-calls.ts";
 import { noWorkerError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
+import type { SlowStart } from "./slow-start.ts";
 import type { StepCall } from "./step-call.ts";
 import { stepOutcomeOf } from "./step-outcome.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
@@ -35,6 +36,7 @@ interface WorkerStepsOptions {
   readonly directory: WorkerDirectory;
   readonly homes: HomeCalls;
   readonly limits: OwnerLimits;
+  readonly slowStart: SlowStart;
 }
 
 type StepContext = OwnedKey & MessageContext;
@@ -85,8 +87,10 @@ export class WorkerSteps implements StepRunner {
     return this.options.directory.workersOf(prefix).namedAlarms;
   }
 
-  maxConcurrentAlarms(prefix: string): number | undefined {
-    return this.options.limits.partOf(this.options.directory.workersOf(prefix).maxAttempts);
+  maxConcurrentAlarms(prefix: string): number {
+    const { limits, directory, slowStart } = this.options;
+    const part = limits.partOf(directory.workersOf(prefix).maxAttempts) ?? Infinity;
+    return Math.min(part, slowStart.limitOf(prefix));
   }
 
   maxThreads(prefix: string): number | undefined {

@@ -14,6 +14,8 @@ import { WorkerStory } from "../../workers/worker-story.ts";
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const ORDERS = "orders/";
+/** Milliseconds after which new workers get all the work that they can take. */
+const SLOW_START_MS = 2_500;
 const NEVER = new Promise<never>(() => {});
 
 class NeighborStory extends WorkerStory {
@@ -155,6 +157,7 @@ test("handlers that ignore their signals hold a limited size of states at their 
     story.cluster.database.insertLogRow(ORDERS + n, `state-${n}`, state, "elsewhere:1");
   story.onOrder = () => NEVER;
   story.startOrderWorkers(4);
+  story.pass(SLOW_START_MS);
   for (let first = 0; first < 1_400; first += 200) {
     story.callOrders(200, 500, first);
     story.pass(600);
@@ -205,11 +208,22 @@ test("while a service with calls and due alarms crashes in a loop, the other kee
   }
 });
 
+test("a worker that dies at its first steps gets only a few of its service's backlog", () => {
+  const story = new NeighborStory();
+  story.setOrderAlarms(600);
+  story.callOrders(900, 30_000, 600);
+  const [worker] = story.startOrderWorkers(1);
+  story.onOrder = () => story.sleep(100).then(() => worker?.crash() ?? NEVER);
+  story.pass(2_000);
+  expect(story.orders.begun).toBeWithin(1, 150);
+});
+
 test("the backlog of a service whose workers are all busy causes little work", () => {
   const story = new NeighborStory();
   const idleWork = story.countWork();
   story.onOrder = () => NEVER;
   story.startOrderWorkers(3);
+  story.pass(SLOW_START_MS);
   story.setOrderAlarms(3_000);
   story.pass(4_000);
   expect(story.orders.begun).toBe(3 * 192);

@@ -277,7 +277,8 @@ function plainFieldOf(field: DescField): PlainField {
 function plainTypeOf({ oneof, fieldKind, message, scalar }: DescField): PlainType {
   if (oneof !== undefined || fieldKind === "map") return "other";
   if (message !== undefined) return "message";
-  const type = SCALAR_TYPES[scalar as ScalarType] ?? "other"; // an enum has no `scalar`
+  if (fieldKind === "enum") return "int32";
+  const type = SCALAR_TYPES[scalar as ScalarType] ?? "other"; // a list of enums has no `scalar`
   if (fieldKind !== "list" || type === "string") return type;
   return type === "double" ? "doubles" : "other";
 }

@@ -16,6 +16,8 @@ const BY_REQUESTS = "workers, balanced requests";
 const SIDECARS = "sidecars";
 const OLDER = "sidecars of 0.10.0";
 const RESTATE = "Restate";
+/** Under full load a node compiles its code for about this long, and needs up to twice the CPU time meanwhile. */
+const WARM_UP_SECONDS = 10;
 
 interface CounterLoad {
   readonly title: string;
@@ -97,7 +99,7 @@ function oneNodeCase(load: CounterLoad): Case {
     title: `one node: ${load.title}`,
     metrics: METRICS,
     baseline: RESTATE,
-    warmUpSeconds: 4,
+    warmUpSeconds: WARM_UP_SECONDS,
     contenders: [
       hedgerow(WORKERS, { nodes: 1, mode: "workers" }, load),
       ...sidecars(1, load),
@@ -112,7 +114,7 @@ function threeNodesCase(load: CounterLoad): Case {
     title: `three nodes: ${load.title}`,
     metrics: METRICS,
     baseline: SIDECARS,
-    warmUpSeconds: 6,
+    warmUpSeconds: WARM_UP_SECONDS,
     contenders: [
       hedgerow(BY_CONNECTIONS, { nodes: 3, mode: "workers", balances: "connections" }, load),
       hedgerow(BY_REQUESTS, { nodes: 3, mode: "workers", balances: "requests" }, load),

@@ -1,5 +1,5 @@
-// The retry policies of alarms: their pauses, and their limits of attempts. An attempt is one try to run an alarm's
-// handler. It ends without a result if the handler's process crashes, or this node loses the key meanwhile.
+// The retry policies of alarms: their pauses, and their limits of attempts. An attempt ends without a result if the
+// handler's process crashes, or this node loses the key meanwhile.
 import type { AlarmPolicy } from "../api/step-runner.ts";
 import { FIRST_PAUSE_MS, MAX_ATTEMPTS } from "./stored-alarm.ts";
 

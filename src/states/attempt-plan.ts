@@ -1,5 +1,4 @@
-// Decides by a key's stored alarms whether an attempt runs, which is one try to run an alarm's handler. An attempt
-// counts if it uses up one of the tries that the alarm's retry policy allows. Nothing here waits or writes.
+// Decides by a key's stored alarms whether an attempt runs. Nothing here waits or writes.
 import type { StepRunner } from "../api/step-runner.ts";
 import {
   isExhausted,

@@ -1,6 +1,4 @@
-// An attempt is one try to run the handler of an alarm or of a queued call, which a program has inserted into the
-// database for later delivery. An attempt counts if it uses up one of the allowed tries. In a planned move or stop,
-// this node gives the key up on purpose, as opposed to losing it when its lease expires.
+// In a planned move or stop, this node gives the key up on purpose, as opposed to losing it when its lease expires.
 import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
 import { type HedgerowError, isRejected, rejectedError } from "../errors.ts";
 import { handlerFailedError } from "../messaging/handler-runner.ts";

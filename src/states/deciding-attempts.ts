@@ -1,6 +1,5 @@
-// A step is one call of the user's handler for a key. An attempt is a step for an alarm, or for a queued call, which
-// a program has inserted into the database for later delivery. After two crashes in a row the next attempt is
-// "deciding": if it crashes too while it runs alone, its alarm or call gets no further attempts.
+// After two crashes in a row the next attempt is "deciding": if it crashes too while it runs alone, its alarm or call
+// gets no further attempts.
 import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 import { HedgerowError } from "../errors.ts";
 import type { OwnTurn } from "../owners/key-messages.ts";

@@ -1,6 +1,5 @@
-// Checks what goes into a step and what comes out. A step is one call of the user's handler for a key, and its
-// outcome says how the key's state and alarms change. Any program may be the handler, so nothing here trusts a
-// client.
+// Checks what goes into a step and what comes out. A step's outcome says how the key's state and alarms change. Any
+// program may be the handler, so nothing here trusts a client.
 import type { AlarmChange, AlarmPolicies, StepOutcome, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";

@@ -1,5 +1,4 @@
-// The errors of steps. A step is one call of the user's handler on a key's owner, with the commit of its changes. An
-// attempt is a step for an alarm, or for a queued call, which a program has inserted into the database.
+// The errors of steps.
 import { type ErrorCode, HedgerowError, isError } from "../errors.ts";
 import { RelayError } from "../messaging/relay-error.ts";
 import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";

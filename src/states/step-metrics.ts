@@ -1,5 +1,3 @@
-// A step is one call of the user's handler for a key, with the commit of its changes. An attempt is a step for an
-// alarm, or for a queued call, which a program has inserted into the database.
 import { Histogram } from "../observe/call-counts.ts";
 import { by, type Family, metrics } from "../observe/families.ts";
 

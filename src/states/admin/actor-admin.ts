@@ -1,5 +1,3 @@
-// An actor is a key with a stored state and alarms, under one of the cluster's state prefixes, such as `games/`. The
-// node that owns the key runs its handlers, which belong to the user's program, the service.
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import type { LogEntry } from "../../api/keys.ts";
 import type { ErasedActor } from "../../api/actors.ts";

@@ -1,5 +1,3 @@
-// A key's turn is the exclusive right to run its handler. A step is one call of that handler, with the commit of its
-// changes, and an attempt is a step for an alarm. The service is the user's program that has the handlers.
 import type { ErasedActor } from "../../api/actors.ts";
 import type { StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";

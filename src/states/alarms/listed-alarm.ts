@@ -1,4 +1,4 @@
-// An alarm as operators see it. An attempt is one try to run its handler.
+// An alarm as operators see it.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { AlarmPhase, type AlarmStatusSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";

@@ -1,6 +1,5 @@
-// Named alarms are stored in rows of their own, and most key prefixes have none. The sweep is the leader's background
-// pass that reads one page of a prefix's alarms every 30 s, to delete those of deleted keys. The service is the
-// user's program that has the handlers.
+// Named alarms are stored in rows of their own, and most key prefixes have none. The leader's sweep reads one page
+// of a prefix's alarms every 30 s.
 import type { Log } from "../../keys/log.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";

@@ -1,5 +1,4 @@
-// A stored row has either a key's alarm without a name, or all its named alarms. When one is due, the leader sends a
-// notice to the key's owner. The owner then makes an attempt, which is one try to run the alarm's handler.
+// A stored row has either a key's alarm without a name, or all its named alarms.
 import type { HeapEntry } from "../../concurrency/moment-heap.ts";
 import { healthOf, LATE_ALARM_MS } from "../stored-alarm.ts";
 import type { AlarmRow } from "./alarm-rows.ts";

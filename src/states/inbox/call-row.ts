@@ -1,9 +1,9 @@
 import type { CallProgress, InboxStore, StoredCall } from "../../store/inbox-ports.ts";
 
 /**
- * Updates the database row of one queued call during an attempt, which is one try to run the call's handler. Each
- * update requires the row's last known version. So once an operator or the key's next owner has changed the row, a late
- * update from this node cannot overwrite that change.
+ * Updates the database row of one queued call during an attempt. Each update requires the row's last known version. So
+ * once an operator or the key's next owner has changed the row, a late update from this node cannot overwrite that
+ * change.
  */
 export class CallRow {
   /** The values last passed to `write`, even if that write has failed. Before the first write, those of `call`. */

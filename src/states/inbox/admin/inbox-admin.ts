@@ -35,9 +35,8 @@ interface InboxAdminOptions {
 }
 
 /**
- * Lets an operator count, list, retry and discard queued calls at any node. These calls to actors wait in the inbox, a
- * database table. The methods need only the database, so they work while the user's program is down, and for keys that
- * no cluster has actors for. All throw the store's errors.
+ * Lets an operator count, list, retry and discard queued calls at any node. The methods need only the database, so they
+ * work while the user's program is down, and for keys that no cluster has actors for. All throw the store's errors.
  */
 export class InboxAdmin {
   constructor(private readonly options: InboxAdminOptions) {}

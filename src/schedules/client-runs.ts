@@ -23,8 +23,8 @@ import {
 } from "./schedule-worker.ts";
 import { StartWindow } from "./start-window.ts";
 
-// An attempt is one call of a schedule's job. Its process holds the schedule's lock, whose fencing token identifies the
-// attempt. The state is the schedule's record in the database. A poll reads it, and begins an attempt if one is due.
+// An attempt's process holds the schedule's lock, whose fencing token identifies the attempt. A poll reads the state,
+// and begins an attempt if one is due.
 
 /** Maximum calls of clients that wait for an attempt at this node. */
 const MAX_WAITING = 10_000;

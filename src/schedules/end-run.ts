@@ -7,7 +7,7 @@ import { type ScheduleState, type StoredRun, withoutGrant } from "./schedule-sta
 const RETRY_DELAY_MS = { first: 1_000, longest: 60_000 };
 const MAX_ERROR_LENGTH = 500;
 
-/** Returns a schedule's stored state after the running attempt, one call of its job, has ended with this result. */
+/** Returns a schedule's stored state after the running attempt has ended with this result. */
 export function endRun(
   state: ScheduleState,
   { outcome, error }: RunResult,

@@ -3,9 +3,9 @@ import { onAbort } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 
-// An attempt is one call of a schedule's job, under the schedule's lock. Its host is the node that renews that lock.
-// Its followers are the nodes that wait for its end. A follower's check is a call that asks the host whether the
-// attempt still runs, which saves a read of the database. To wake a follower is to tell it to read the database again.
+// An attempt's followers are the nodes that wait for its end. A follower's check is a call that asks the host whether
+// the attempt still runs, which saves a read of the database. To wake a follower is to tell it to read the database
+// again.
 
 /**
  * Maximum remembered attempts. The bound is needed, since `end` is never called for an attempt whose client crashes

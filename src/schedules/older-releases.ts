@@ -4,8 +4,7 @@ import type { LockRow } from "../store/ports.ts";
 import { isPaused } from "./schedule-pause.ts";
 import { LAST_TIME, type Progress, type ScheduleState, type StateRow } from "./schedule-state.ts";
 
-// Keeps schedules working beside nodes of older releases. A schedule's state is its record in the database. The state's
-// progress says which scheduled time was last started or skipped.
+// Keeps schedules working beside nodes of older releases.
 //
 // Nodes of 0.1.0 record no past runs. They hold a schedule's lock all the time, and store only its progress, in the key
 // `schedule/NAME`. Current nodes keep a copy of the progress there, and adopt that copy if a node of 0.1.0 has advanced

@@ -4,9 +4,9 @@ import type { SchedulePeers } from "./schedule-peers.ts";
 import type { StoredRun } from "./schedule-state.ts";
 
 /**
- * Lets a `ScheduleWorker` wait for the end of an attempt, one call of the job, that another process runs. The attempt's
- * host is the node that took the schedule's lock for it. While the host confirms that it renews the lock, the worker
- * does not poll the database. A confirmation only saves polls: the lock alone decides who runs the job.
+ * Lets a `ScheduleWorker` wait for the end of an attempt that another process runs. While the attempt's host confirms
+ * that it renews the lock, the worker does not poll the database. A confirmation only saves polls: the lock alone
+ * decides who runs the job.
  */
 export class RunFollower {
   #run: StoredRun | null = null;

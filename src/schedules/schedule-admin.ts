@@ -33,9 +33,6 @@ import {
 } from "./schedule-worker.ts";
 import { CronTimetable } from "./cron-timetable.ts";
 
-// An attempt is one call of a schedule's job, under the schedule's lock. The state is the schedule's record in the
-// database. A process declares a schedule if it offers to run the job, and a `ScheduleWorker` then begins its attempts.
-
 /**
  * Default timeout of an operator's call in milliseconds. It is long enough to wait until a crashed process's lock has
  * expired, and then for `BEGIN_WITHIN_MS`.

@@ -1,8 +1,8 @@
 import type { Pause, PauseChange, ScheduleState, StoredRun } from "./schedule-state.ts";
 
-// The rules for pausing a schedule, without I/O. DESIGN.md has their reasons. An attempt is one call of the schedule's
-// job. It holds the schedule's lock, without which no process can write the schedule's stored state. So a pause or
-// resumption during an attempt is stored in a separate row, as a `PauseChange`.
+// The rules for pausing a schedule, without I/O. DESIGN.md has their reasons. An attempt holds the schedule's lock,
+// without which no process can write the schedule's stored state. So a pause or resumption during an attempt is stored
+// in a separate row, as a `PauseChange`.
 
 /** Whether the schedule is paused: it has a pause that was not resumed. */
 export function isPaused({ pause }: ScheduleState): boolean {

@@ -9,9 +9,7 @@ import { AbsenceMeter, type Declaration } from "./absence-meter.ts";
 import { CHECK_RUN_MS, HostedRuns } from "./hosted-runs.ts";
 import { hidesDeclarations, lacksExtendedCron } from "./older-releases.ts";
 
-// A process declares a schedule by offering to run its job by a cron expression. That process is a client, or the
-// program that embeds a node. An attempt is one call of the job, and its host is the node that took the schedule's lock
-// for it. A wake-up is a message that makes a node read a schedule from the database again.
+// A wake-up is a message that makes a node read a schedule from the database again.
 
 const { findDeclaration, followRun, measureAbsence, wakeSchedule } = ClaimService.method;
 

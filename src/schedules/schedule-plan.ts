@@ -20,10 +20,7 @@ import {
 import { CronTimetable } from "./cron-timetable.ts";
 import { hasChangedRules, ZONE_SHIFT_MS } from "./zone-rules.ts";
 
-// An attempt is one call of a schedule's job. The state is the schedule's record in the database. Its `progress` has
-// the last scheduled time that was started or skipped, and its cron expression applies only to times after `since`. Its
-// `runs` are the newest entries of the history, the list of attempts and skipped times. A process declares a schedule
-// by offering to run its job by a cron expression.
+// A state's cron expression applies only to times after `since`. Its `runs` are the newest entries of the history.
 
 const MINUTE_MS = 60_000;
 /**

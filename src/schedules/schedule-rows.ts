@@ -23,9 +23,7 @@ import {
   type StoredRun,
 } from "./schedule-state.ts";
 
-// An attempt is one call of a schedule's job, under the schedule's lock. The history lists the attempts and the skipped
-// times. The progress is the last scheduled time that was started or skipped. Both the progress and the newest entries
-// of the history are part of the state, the schedule's main row.
+// Both the progress and the newest entries of the history are part of the state.
 
 const STATE_PREFIX = `${SCHEDULE_ROWS}state/`;
 const ARCHIVE_PREFIX = `${SCHEDULE_ROWS}runs/`;

@@ -3,9 +3,6 @@ import { CronTimetable } from "./cron-timetable.ts";
 import { ZONE_SHIFT_MS } from "./zone-rules.ts";
 
 // The stored form of a schedule, and the checks that validate it. All times are milliseconds since the epoch.
-//
-// An attempt is one call of the job, under the schedule's lock. The history lists the attempts and the skipped times. A
-// process declares a schedule by offering to run its job by a cron expression.
 
 export const OUTCOMES: readonly RunOutcome[] = [
   "ok",

@@ -19,10 +19,8 @@ import { type Contender, SchedulePlan } from "./schedule-plan.ts";
 import type { ScheduleRows, StoredSchedule } from "./schedule-rows.ts";
 import { isRegainable, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 
-// An attempt is one call of a schedule's job, under the schedule's lock. Its host is the node that took the lock. The
-// rows are the schedule's records in the database. A poll reads them, and begins an attempt if one is due. A process
-// declares a schedule by offering to run its job by a cron expression. That expression is refused, and not stored,
-// while a member of an older release cannot parse it.
+// A poll reads the schedule's rows, and begins an attempt if one is due. A declared cron expression is refused, and not
+// stored, while a member of an older release cannot parse it.
 
 /**
  * Lease of a schedule's lock in milliseconds. It must not be 10 s, by which `hasLegacyLease` recognizes a node of

@@ -46,9 +46,7 @@ export interface SchedulesOptions
 }
 
 /**
- * Jobs that run at the times of cron expressions, once in the cluster. A process declares a schedule by giving its
- * name, expression and job. That process is a client, or the program that embeds this node. An attempt is one call of
- * the job.
+ * Jobs that run at the times of cron expressions, once in the cluster.
  *
  * Each schedule of the program has a `ScheduleWorker`, which waits for the next attempt and begins it by the rules of
  * `SchedulePlan`. `runJob` then calls the job and records its result. `ClientRuns` does the same for clients' jobs, and

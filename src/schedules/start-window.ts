@@ -23,10 +23,10 @@ export interface Start extends Disposable {
 }
 
 /**
- * Limits how many attempts a node starts for clients at once. An attempt is one call of a scheduled job. Starting it
- * takes the schedule's lock, whose lease begins at once. Without a limit, thousands of attempts that are due together
- * could lose their leases before their clients first renew them. So each start needs one of a few slots, and further
- * calls wait for a slot without a lock, in FIFO order. A running job needs no slot, so a long job delays no other.
+ * Limits how many attempts a node starts for clients at once. Starting an attempt takes the schedule's lock, whose
+ * lease begins at once. Without a limit, thousands of attempts that are due together could lose their leases before
+ * their clients first renew them. So each start needs one of a few slots, and further calls wait for a slot without a
+ * lock, in FIFO order. A running job needs no slot, so a long job delays no other.
  */
 export class StartWindow {
   #starts = 0;

@@ -3,8 +3,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import type { Timer } from "../../runtime/runtime.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 
-// A term is one period in which this node is the leader. Times and moments here are milliseconds of `Clock.now`, the
-// node's monotonic clock.
+// Times and moments here are milliseconds of `Clock.now`, the node's monotonic clock.
 
 /** Pause after a failure, in milliseconds. */
 export const RETRY_MS = 1_000;

@@ -7,9 +7,6 @@ import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import { eraseHidden, eraseTombstones } from "./purge-eraser.ts";
 import { MIN_KEEP_MS } from "./timeline.ts";
 
-// A purge writes a tombstone that hides a key's older versions, and a "due row" that tells the leader to erase them. A
-// term is one period of a node as leader. The log's time is the timestamp that the database would give a commit now.
-
 /**
  * A checkpoint records the skew of its leader: the log's time minus that node's wall clock. If this leader's skew
  * differs from the recorded one by more than this many milliseconds, a clock has jumped or is wrong. The wall clocks

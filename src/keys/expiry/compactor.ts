@@ -9,8 +9,7 @@ import { KeySweep } from "./key-sweep.ts";
 import { RetentionRule } from "./retention-rule.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
 
-// A tombstone is the version that marks a key as deleted. A term is one period of this node as leader. The `Timeline`
-// gives the age of each timestamp, and its `position` is the greatest timestamp that the leader knows.
+// The `Timeline` gives the age of each timestamp, and its `position` is the greatest timestamp that the leader knows.
 
 /**
  * Milliseconds by which the erasure of a tombstone is postponed. An erasure needs a sweep through all keys, so many

@@ -4,8 +4,7 @@ import { PAGE } from "./due-reader.ts";
 import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
-// The log's time is the timestamp that the database would give a commit now. A moment is a reading of the leader's
-// monotonic clock. The `Timeline` records the moment at which the leader first knew of each timestamp.
+// The `Timeline` records the moment at which the leader first knew of each timestamp.
 
 /**
  * Reading pauses while this many items wait in memory for their rows to become old enough. Rows are read that early

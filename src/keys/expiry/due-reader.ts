@@ -16,9 +16,6 @@ import { dueKey, type DueKind, type DueRow, duePrefix, parseDueRow } from "./due
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
-// A due row is committed with each version that the leader must later expire or erase: see due-rows.ts. A position is a
-// timestamp up to which the table was read. A term is one period of this node as leader.
-
 /** Limits of one read of the table. */
 export const PAGE: PageSize = { count: 500, bytes: 1024 * 1024 };
 /**

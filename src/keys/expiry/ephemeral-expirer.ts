@@ -11,10 +11,9 @@ import { EphemeralKeys, type EphemeralRow } from "./ephemeral-keys.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
-// An ephemeral key lives as long as its writer holds a certain lock. A fence is that lock's name and the holder's
-// fencing token. The token "ends" when the lock is released or taken over. Each write of an ephemeral key also commits
-// a "due row", which names the key and the fence. To purge a key is to delete it and hide its versions. A moment is a
-// reading of the leader's monotonic clock.
+// An ephemeral key's fence is the name of its writer's lock, and the writer's fencing token. The token "ends" when the
+// lock is released or taken over. Each write of an ephemeral key also commits a due row, which names the key and the
+// fence.
 
 /**
  * The timing by which the leader takes over an expired lock. A takeover waits for the longer of two leases: the

@@ -13,8 +13,7 @@ const FEW_KEYS = 4;
 export type EphemeralRow = DueRow & { readonly kind: "ephemeral" };
 
 /**
- * Remembers the ephemeral keys of each lock. Such a key lives while its writer holds the lock, and the leader deletes
- * it when the lock is released or lost. The database has a "due row" for each ephemeral key, which names its lock.
+ * Remembers the ephemeral keys of each lock. The database has a due row for each ephemeral key, which names its lock.
  * Without this class, the leader would have to scan all those rows at the end of each lock.
  */
 export class EphemeralKeys {

@@ -16,8 +16,8 @@ export interface Checkpoint {
   /** The versions that the purges up to this timestamp hide were already erased. Their tombstones may remain. */
   readonly erasedUpTo: number;
   /**
-   * Each purge is recorded in an extra "due row", and leaders work through these rows in the order of their keys. The
-   * next leader continues after this key, or at the first row if it is null.
+   * Each purge is recorded in a due row, and leaders work through these rows in the order of their keys. The next
+   * leader continues after this key, or at the first row if it is null.
    */
   readonly after: string | null;
   /**

@@ -25,9 +25,7 @@ import {
   withTerm,
 } from "./folder-floors.ts";
 
-// To purge a key is to write a tombstone, a version that marks the key as deleted, which also hides all its older
-// versions. To erase is to delete rows from the table. A due row tells the leader to expire or erase a version later. A
-// row with the id `-` keeps no history: each write replaces it.
+// A row with the id `-` keeps no history: each write replaces it.
 
 /** Maximum rows that one transaction deletes. */
 const TRIM_LIMIT = 250;

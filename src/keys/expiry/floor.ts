@@ -1,8 +1,8 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { type LogStore, NO_APPEND_ID, type StoredEntry } from "../../store/ports.ts";
 
-// A tombstone is the version that marks a key as deleted. The leader erases old tombstones from the table. Before it
-// does, it raises the "floor" to the greatest of their timestamps, so no tombstone above the floor was erased.
+// The leader erases old tombstones from the table. Before it does, it raises the "floor" to the greatest of their
+// timestamps, so no tombstone above the floor was erased.
 
 /** Key of the row whose value is the floor. The row has the id `-`, so each write replaces it. */
 export const FLOOR_KEY = "__hedgerow/floor";

@@ -1,9 +1,8 @@
 import { parseFields } from "./due-rows.ts";
 
-// The leader erases old tombstones, the versions that mark keys as deleted. A floor is a timestamp above which none was
-// erased, so a watch or list that continues from below it may miss a deletion, and must expire. The global floor covers
-// all keys. This file keeps a floor for each folder, which is a beginning of a key: see `foldersOf`. A term is a period
-// in which one node leads under one fencing token.
+// The leader erases old tombstones. A floor is a timestamp above which none was erased, so a watch or list that
+// continues from below it may miss a deletion, and must expire. The global floor covers all keys. This file keeps a
+// floor for each folder, which is a beginning of a key: see `foldersOf`.
 
 /** Key of the row whose value is the `FolderFloors`, as JSON. The row has the id `-`, so each write replaces it. */
 export const FOLDER_FLOORS_KEY = "__hedgerow/folder-floors";

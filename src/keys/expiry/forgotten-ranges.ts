@@ -1,6 +1,5 @@
-// Each key with a ttl has a "due row" in the database, and is due when the ttl ends. A row's timestamp is the time of
-// its commit. The leader's `TtlSchedule` keeps these rows in memory. When it is full, it forgets the rows that are due
-// last, and they must be read from the database again before they are due.
+// The leader's `TtlSchedule` keeps the due rows of keys with a ttl in memory. When it is full, it forgets the rows that
+// are due last, and they must be read from the database again before they are due.
 
 /**
  * Initial width of a range, in microseconds of timestamps. The width doubles whenever there are too many ranges, which

@@ -4,10 +4,9 @@ import type { VersionHead } from "../../store/ports.ts";
 export type SeenVersion = Omit<VersionHead, "id">;
 
 /**
- * On the leader, purges the due keys among those that a user's call has found: deletes them, and hides their versions.
- * A key is due when its ttl has passed or, for an ephemeral key, when its lock is lost or released. Resolves to the
- * keys that the call must treat as purged, and never rejects. Returns null, without any I/O, if it is clear at once
- * that this node has nothing to purge. `remainingMs` is the time that the call has left.
+ * On the leader, purges the due keys among those that a user's call has found. Resolves to the keys that the call must
+ * treat as purged, and never rejects. Returns null, without any I/O, if it is clear at once that this node has nothing
+ * to purge. `remainingMs` is the time that the call has left.
  */
 export type PurgeDue = (
   seen: readonly SeenVersion[],

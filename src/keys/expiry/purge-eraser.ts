@@ -5,9 +5,6 @@ import { DUE_KINDS, duePrefix, type DueVersion, isSameVersion, parseDueRow } fro
 import type { ExpiryTerm } from "./expiry-term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
 
-// A purge writes a tombstone, a version that marks the key as deleted and hides all its older versions. It also writes
-// a "due row", by which the leader finds the purge later. To erase is to delete rows from the table.
-
 /**
  * Minimum milliseconds for which a purge's due row stays after the hidden versions are erased. A user's call may have
  * read these versions just before the erasure. It looks up the due row afterwards, and without the row would return

@@ -21,10 +21,8 @@ import {
   type TrimProgress,
 } from "./trim-progress.ts";
 
-// An actor's state is a key under a "state prefix", and its alarms are keys under prefixes of their own. To trim is to
-// delete the replaced versions of these keys. They stay for a minute, or for the prefix's longer "history time". A row
-// is due when it is old enough for that work, and the backlog is how long the oldest due row has waited. A position is
-// a commit's timestamp, and a moment is a reading of the leader's monotonic clock.
+// The replaced versions of an actor's state and alarms stay for a minute, or for the prefix's longer "history time". A
+// row is due when it is old enough to be trimmed, and the backlog is how long the oldest due row has waited.
 
 const MIB = 1024 * 1024;
 /**

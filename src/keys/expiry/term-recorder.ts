@@ -4,7 +4,7 @@ import { FOLDER_FLOORS_KEY } from "./folder-floors.ts";
 
 // The folder floors are a row that says, for each folder of keys such as `app/`, up to which timestamp deleted keys
 // were erased. Leaders of older releases erase without updating that row. So each newer leader writes its fencing token
-// into the row, to show that its term, its period as leader, does update the row.
+// into the row, to show that its term does update the row.
 
 /**
  * While the row of the folder floors does not exist, the leader checks this often whether it is needed, in

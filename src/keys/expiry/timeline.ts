@@ -23,8 +23,7 @@ interface Sample {
  * counted from then by the leader's monotonic clock, so a forward jump of the database's clock makes no version look
  * older. DESIGN.md has an example.
  *
- * A moment is a reading of that monotonic clock, `Clock.now`, in milliseconds. A timestamp is the database's time of a
- * commit, in microseconds since the epoch. The log's time, `time`, is the timestamp that a commit would get now.
+ * Moments come from `Clock.now`, and `time` is the log's time.
  */
 export class Timeline {
   #samples: Sample[];

@@ -2,7 +2,7 @@ import { prefixesOverlap } from "../state-prefixes/prefix-checks.ts";
 import { parseFields } from "./due-rows.ts";
 
 // The leader trims actors' states and alarms: it deletes their replaced versions. Later it erases deleted keys, that
-// is, it deletes their tombstones, the versions that mark them as deleted.
+// is, it deletes their tombstones.
 
 /**
  * Key of the row that has the `TrimProgress` of each prefix that was ever trimmed, as a JSON object. The row has the id

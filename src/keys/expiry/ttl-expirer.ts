@@ -4,11 +4,6 @@ import type { Timeline } from "./timeline.ts";
 import { TtlReader, type TtlReaderOptions } from "./ttl-reader.ts";
 import { type TtlRow, TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 
-// Each write with a ttl commits a "due row", by which the leader learns of it. The key is due when the ttl has passed.
-// The leader then purges it: it deletes the key and hides its versions. A moment is a reading of the leader's monotonic
-// clock. The log's time is the timestamp that the database would give a commit now. A term is one period of this node
-// as leader.
-
 /**
  * Maximum bytes of a `TtlSchedule`, which holds the keys that are due next in memory. `keys` is enough for about
  * 110,000 short keys of users. `ids` is enough for 25,000 of the keys that record the ids of actors' calls. On Spanner

@@ -7,9 +7,7 @@ import { ForgottenRanges } from "./forgotten-ranges.ts";
 import type { Timeline } from "./timeline.ts";
 import type { TtlSchedule } from "./ttl-schedule.ts";
 
-// Each write with a ttl commits a "due row", by which the leader learns of it. The key is due when the ttl has passed.
-// "Ids" are the keys under CALL_ROWS, which record the ids of actors' calls. A term is one period of this node as
-// leader. A timestamp is the database's time of a commit, and a moment is a reading of the leader's monotonic clock.
+// "Ids" are the keys under CALL_ROWS, which record the ids of actors' calls.
 
 /**
  * A version that the `TtlSchedule` has dropped for lack of memory is read back this many milliseconds before it is due.

@@ -12,7 +12,7 @@ import (
 // maxAlarmDelay is 50 years of 365 days. The limit catches a timestamp that is passed as a delay by mistake.
 const maxAlarmDelay = 50 * 365 * 24 * 60 * time.Minute
 
-// alarmChange says whether one call of a handler (a step) sets, cancels or keeps one alarm.
+// alarmChange says whether a step sets, cancels or keeps one alarm.
 type alarmChange struct {
 	action alarmAction
 	delay  time.Duration

@@ -11,8 +11,8 @@ import (
 	"hedgerow/internal/statejson"
 )
 
-// stepRunner runs the steps of one KeyState or actor. A step is one call of a handler, for a message or an alarm. The
-// node sends the key's state with each step, so the runner keeps none.
+// stepRunner runs the steps of one KeyState or actor. The node sends the key's state with each step, so the runner
+// keeps none.
 type stepRunner[T any] struct {
 	handlers KeyState[T]
 	// How errors name the handlers: "the actor" or "the KeyState".

@@ -1,7 +1,6 @@
 package hedgerowtest
 
-// The alarms of an OfflineKey. A step is one call of a handler, for a message or an alarm. The key's time, k.now, is
-// simulated.
+// The alarms of an OfflineKey. The key's time, k.now, is simulated.
 
 import (
 	"cmp"

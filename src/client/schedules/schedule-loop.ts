@@ -15,9 +15,9 @@ import { POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
 import type { SharedRuns } from "./shared-runs.ts";
 import type { WantedSchedule } from "./shared-waits.ts";
 
-// An attempt is one call of a schedule's job. A node grants it to this process, together with the schedule's lock. The
-// attempt is confirmed once the lock's lease is known to hold: the grant came quickly, or a renewal has succeeded. It
-// is lost if the lock expires or gets another holder.
+// A node grants an attempt to this process, together with the schedule's lock. The attempt is confirmed once the lock's
+// lease is known to hold: the grant came quickly, or a renewal has succeeded. It is lost if the lock expires or gets
+// another holder.
 
 /** Timeout of the calls that do not wait, in milliseconds: the default of all calls. */
 const CALL_TIMEOUT_MS = 10_000;

@@ -2,8 +2,8 @@
 // and Go types. It adds three things to encoding/json. A field that a stored state lacks gets its initial value. A
 // stored field that the Go type lacks is kept. And a value that JSON would change causes an error or a warning.
 //
-// A step is one call of a handler, which loads a state and may change it. The text of each error is meant to follow the
-// state's name, as in "is no JSON object: …". It quotes no stored value, since that may be secret.
+// The text of each error is meant to follow the state's name, as in "is no JSON object: …". It quotes no stored value,
+// since that may be secret.
 package statejson
 
 import (

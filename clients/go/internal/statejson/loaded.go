@@ -10,8 +10,7 @@ const absentNestedField = "a stored state lacks a nested field, which does not g
 
 var errNoObject = errors.New("is no JSON object: " + storedFix)
 
-// Loaded is a decoded state for one call of a handler (a step), with the data from which [Loaded.Change] finds the
-// step's changes.
+// Loaded is a decoded state for one step, with the data from which [Loaded.Change] finds the step's changes.
 type Loaded[T any] struct {
 	// The step changes this value, which shares no memory with another state.
 	State *T

@@ -1,7 +1,7 @@
 """Calls a scheduled job, tells it when to stop, and decides its outcome.
 
-An attempt is one call of the job, under the schedule's lock. The event `run.lost` tells the job to stop. When its
-schedule ends or its client closes, the job may go on for a time, its grace, before that event is set.
+The event `run.lost` tells the job to stop. When its schedule ends or its client closes, the job may go on for a time,
+its grace, before that event is set.
 """
 
 import asyncio

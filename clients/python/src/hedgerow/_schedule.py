@@ -1,8 +1,8 @@
 """Requests the attempts of a schedule, renews the lock of each while its job runs, and reports its outcome.
 
-An attempt is one call of the schedule's job. A node grants it in the response to AcquireRun, together with the
-schedule's lock. The attempt is confirmed once the lock's lease is known to hold: the response came quickly, or a
-renewal has succeeded. The first AcquireRun also declares the schedule: it tells the cluster its name and times.
+A node grants an attempt in the response to AcquireRun, together with the schedule's lock. The attempt is confirmed once
+the lock's lease is known to hold: the response came quickly, or a renewal has succeeded. The first AcquireRun also
+declares the schedule: it tells the cluster its name and times.
 """
 
 import asyncio

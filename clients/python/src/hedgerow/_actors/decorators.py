@@ -1,6 +1,6 @@
 """The decorators that declare an actor and its methods.
 
-A step is one run of a method, together with the storing of its changes. The method gets it as a `Step` object.
+A method gets its step as a `Step` object.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The pending alarms of `OfflineKey`, which runs a key's handlers in tests. They are retried as on a node.
 
-An attempt is one call of an alarm's handler. A pause is the back-off between a failed attempt and the next.
+A pause is the back-off between a failed attempt and the next.
 """
 
 import math

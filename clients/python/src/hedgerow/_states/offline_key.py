@@ -1,7 +1,4 @@
-"""Runs the handlers of one key in tests, without a node.
-
-A step is one call of a handler, for a message or an alarm, together with the storing of its changes.
-"""
+"""Runs the handlers of one key in tests, without a node."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Loads a key's state from its stored JSON, and finds the JSON to store after a step.
 
-A step is one call of a handler. Unknown fields are stored fields that the state's type lacks, such as those of a newer
-release of the program. A write keeps them.
+Unknown fields are stored fields that the state's type lacks, such as those of a newer release of the program. A write
+keeps them.
 """
 
 from functools import partial

@@ -1,7 +1,4 @@
-"""The `Step` object, through which a handler reads its key and time, and sets alarms.
-
-A step is one call of a handler, together with the write that then stores the state and the alarms.
-"""
+"""The `Step` object, through which a handler reads its key and time, and sets alarms."""
 
 from __future__ import annotations
 

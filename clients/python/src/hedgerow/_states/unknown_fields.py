@@ -1,8 +1,7 @@
 """Keeps the stored fields that a state's type lacks, such as those that a newer release of the program has written.
 
-A step is one call of a handler, which may change the state. This module compares three trees of parsed JSON: `stored`
-is from the database, `before` encodes the state as the handler got it, and `after` encodes it as the handler left it.
-An unknown field is in `stored` but not in `before`.
+This module compares three trees of parsed JSON: `stored` is from the database, `before` encodes the state as the
+handler got it, and `after` encodes it as the handler left it. An unknown field is in `stored` but not in `before`.
 """
 
 import json

@@ -1,8 +1,8 @@
-// The extended suite: all tests that CI does not have, in the parts of test/plan.ts. Needs root on Debian 12.
+// The extended suite: all tests that CI does not have, in the parts of test/plan/extended.ts. Needs root on Debian 12.
 import { randomInt, randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { EXTENDED_PARTS } from "../test/plan.ts";
+import { EXTENDED_PARTS } from "../test/plan/extended.ts";
 import { root } from "./bun.ts";
 import { exitOnInterruption, failureOutput, inLanes, runJob } from "./runner/job.ts";
 import { ExtendedSuite } from "./runner/extended-suite.ts";
@@ -65,7 +65,7 @@ async function replay(names: readonly string[], text: string, seed: number): Pro
     .map((part) => ({ part, jobs: jobsOf(part, seed).filter(matches) }))
     .filter(({ jobs }) => jobs.length > 0);
   if (selected.length === 0)
-    refuse(`no file of these parts has ${text} in its path: see test/plan.ts`);
+    refuse(`no file of these parts has ${text} in its path: see test/plan`);
   console.log(`== with the seed ${seed}; the output is in ${logs}`);
   exitOnInterruption(() => {});
   const results = await installTools(

@@ -1,5 +1,5 @@
 // Runs the quick tests, or those on PostgreSQL: `bun scripts/test.ts quick | postgres [FLAG...]`. The flags go to `bun test`.
-import { quickFiles } from "../test/plan.ts";
+import { quickFiles } from "../test/plan/ci.ts";
 import { runBun } from "./bun.ts";
 import { allTestFiles, matchesAny, TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
 

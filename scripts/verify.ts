@@ -2,7 +2,8 @@
 import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { EXTENDED_ONLY, quickFiles } from "../test/plan.ts";
+import { quickFiles } from "../test/plan/ci.ts";
+import { EXTENDED_ONLY } from "../test/plan/extended.ts";
 import { root } from "./bun.ts";
 import { type Choice, chooseFor } from "./runner/choice.ts";
 import { CI_CHECKS, ciParts, runCiParts } from "./runner/ci-run.ts";

@@ -303,4 +303,4 @@ export const PAGE_RULE: ChangeRule = {
 };
 
 /** These decide how all tests run. */
-export const PATHS_OF_ALL_TESTS: readonly string[] = ["test/plan.ts", "test/kit/preload.ts"];
+export const PATHS_OF_ALL_TESTS: readonly string[] = ["test/plan/*", "test/kit/preload.ts"];

@@ -6,7 +6,7 @@ import {
   PAGE_RULE,
   PATHS_OF_ALL_TESTS,
 } from "../../test/change-rules.ts";
-import { quickFiles } from "../../test/plan.ts";
+import { quickFiles } from "../../test/plan/ci.ts";
 import { type Check, CI_CHECKS } from "./ci-run.ts";
 import { FileUsers } from "./file-users.ts";
 import { allTestFiles, matchesAny } from "./part.ts";
@@ -46,7 +46,7 @@ export function testPatternsOf({ tests = [] }: ChangeRule): string[] {
 }
 
 function rulesOf(path: string): readonly ChangeRule[] {
-  if (PATHS_OF_ALL_TESTS.includes(path)) return [];
+  if (matchesAny(PATHS_OF_ALL_TESTS, path)) return [];
   return matchesAny(PAGE_RULE.paths, path) ? [PAGE_RULE] : matching(CHANGE_RULES, path);
 }
 

@@ -1,6 +1,7 @@
 // Runs the parts of CI, whole or in part, and prints their verdict and cost.
 import { rmSync } from "node:fs";
-import { CI_PARTS, QUICK_NEEDS, quickFiles } from "../../test/plan.ts";
+import { CI_PARTS, quickFiles } from "../../test/plan/ci.ts";
+import { QUICK_NEEDS } from "../../test/plan/needs.ts";
 import {
   exitOnInterruption,
   failureLines,

@@ -1,4 +1,4 @@
-// Turns a part of test/plan.ts into jobs.
+// Turns a part of test/plan into jobs.
 import { join } from "node:path";
 import { root } from "../bun.ts";
 import type { Environment, Job } from "./job.ts";
@@ -73,7 +73,7 @@ function filesByJob({ files, except = [] }: Part, all: readonly string[]): Map<s
   const take = (pattern: string): string[] => {
     const selected = [...left].filter((file) => matchesAny([pattern], file));
     if (selected.length === 0)
-      throw new Error(`${pattern} selects no test file: correct test/plan.ts`);
+      throw new Error(`${pattern} selects no test file: correct test/plan`);
     for (const file of selected) left.delete(file);
     return selected;
   };
@@ -101,7 +101,7 @@ export function selectionOf(
 function selectionFlags(part: Part, files: readonly string[]): readonly string[] {
   const [selection = "all", ...others] = new Set(files.map((file) => selectionOf(part, file)));
   if (others.length > 0)
-    throw new Error(`the job of ${files[0]} has two selections of tests: correct test/plan.ts`);
+    throw new Error(`the job of ${files[0]} has two selections of tests: correct test/plan`);
   return SELECTION_FLAGS[selection];
 }
 

@@ -1,7 +1,8 @@
 // A timed part of the extended suite runs only a file's timed tests, so the file's other tests must run elsewhere.
 import { expect, test } from "bun:test";
 import { allTestFiles, filesOf, type Part, selectionOf } from "../../../scripts/runner/part.ts";
-import { CI_PARTS, EXTENDED_PARTS, quickFiles } from "../../plan.ts";
+import { CI_PARTS, quickFiles } from "../../plan/ci.ts";
+import { EXTENDED_PARTS } from "../../plan/extended.ts";
 
 const all = allTestFiles();
 const ciFiles = [...quickFiles(), ...Object.values(CI_PARTS).flatMap((part) => filesOf(part, all))];

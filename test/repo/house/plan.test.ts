@@ -1,7 +1,8 @@
-// No test is left out: test/plan.ts gives each file, and each of its forms, a place.
+// No test is left out: test/plan gives each file, and each of its forms, a place.
 import { expect, test } from "bun:test";
 import { allTestFiles, filesOf, matchesAny, type Part } from "../../../scripts/runner/part.ts";
-import { CI_PARTS, EXTENDED_ONLY, EXTENDED_PARTS, quickFiles } from "../../plan.ts";
+import { CI_PARTS, quickFiles } from "../../plan/ci.ts";
+import { EXTENDED_ONLY, EXTENDED_PARTS } from "../../plan/extended.ts";
 import { importsOf, type Source, sourceAt } from "./sources.ts";
 
 const all = allTestFiles();
@@ -24,7 +25,7 @@ async function missingFrom(
 }
 
 test("CI runs each test file once, except those that only the extended suite has", async () => {
-  expect(ciFiles.toSorted(), "give each file a place in test/plan.ts").toEqual(
+  expect(ciFiles.toSorted(), "give each file a place in test/plan").toEqual(
     all.filter((file) => !matchesAny(EXTENDED_ONLY, file)),
   );
   expect(await missingFrom(extendedParts, ({ path }) => matchesAny(EXTENDED_ONLY, path))).toEqual(

@@ -7,7 +7,8 @@ import { CI_CHECKS, ciParts } from "../../../scripts/runner/ci-run.ts";
 import { FileUsers } from "../../../scripts/runner/file-users.ts";
 import { allTestFiles, matchesAny } from "../../../scripts/runner/part.ts";
 import { CHANGE_RULES, FILE_KIND_RULES, PAGE_RULE } from "../../change-rules.ts";
-import { EXTENDED_ONLY, quickFiles } from "../../plan.ts";
+import { quickFiles } from "../../plan/ci.ts";
+import { EXTENDED_ONLY } from "../../plan/extended.ts";
 
 const all = allTestFiles();
 const fileOf = (name: string) => `test/${name}.test.ts`;
@@ -45,16 +46,19 @@ test.each([
   expect([tests.has(fileOf(chosen)), tests.has(fileOf(leftOut))]).toEqual([true, false]);
 });
 
-test.each(["Dockerfile", "bun.lock", "src/new-folder/a.ts", "clients/rust/a.rs", "test/plan.ts"])(
-  "%s beside a known path chooses all of CI",
-  (path) => {
-    expect(chooseFor(["README.md", path])).toEqual({
-      checks: CI_CHECKS,
-      tests: new Set(all),
-      unknownPaths: [path],
-    });
-  },
-);
+test.each([
+  "Dockerfile",
+  "bun.lock",
+  "src/new-folder/a.ts",
+  "clients/rust/a.rs",
+  "test/plan/ci.ts",
+])("%s beside a known path chooses all of CI", (path) => {
+  expect(chooseFor(["README.md", path])).toEqual({
+    checks: CI_CHECKS,
+    tests: new Set(all),
+    unknownPaths: [path],
+  });
+});
 
 test("a file of test/ that no test uses chooses all tests of the next folder that has some", () => {
   const { tests } = chooseFor(["test/fuzz/new-folder/input"]);

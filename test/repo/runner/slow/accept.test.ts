@@ -11,7 +11,7 @@ import { until } from "../../../kit/wait.ts";
 const FILES = {
   ".gitignore": ".tmp/\n",
   "README.md": "first",
-  "test/plan.ts":
+  "test/plan/extended.ts":
     'export const EXTENDED_PARTS = { only: { files: ["test/a.test.ts"], lanes: 1, needs: [] } };',
   "test/a.test.ts": `import { test } from "bun:test";
     test("waits", async () => {

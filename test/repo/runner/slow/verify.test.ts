@@ -18,7 +18,7 @@ async function repository() {
     $`git -c user.name=test -c user.email=test@example.com ${words}`.cwd(folder).quiet();
   const write = (path: string) => Bun.write(join(folder, path), `// ${path}`);
   for (const file of allTestFiles()) await Bun.write(join(folder, file), "");
-  await $`cp -r --parents scripts test/plan.ts test/change-rules.ts ${folder}`.cwd(root);
+  await $`cp -r --parents scripts test/plan test/change-rules.ts ${folder}`.cwd(root);
   await write("src/lock/moved.ts");
   await git("init", "-b", "main");
   await git("add", ".");

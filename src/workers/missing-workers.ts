@@ -46,23 +46,26 @@ export class MissingWorkers {
   }
 
   async #wait(prefix: string, operation: Operation): Promise<void> {
-    const { clock } = this.options;
+    const { clock, directory } = this.options;
     const waitMs = operation.remainingMs() - (1 - MAX_WAIT_SHARE) * operation.timeoutMs;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const release = () => resolve(true);
     const waiters = this.#waiters.getOrInsertComputed(prefix, () => new Set()).add(release);
     const timer = clock.schedule(Math.max(0, waitMs), () => resolve(false));
     const unfollow = onAbort(operation.signal, () => resolve(false));
+    if (operation.signal.aborted) resolve(false);
     this.#checkLater();
     const isReleased = await promise;
     timer.cancel();
     unfollow();
     waiters.delete(release);
     if (waiters.size === 0) this.#waiters.delete(prefix);
-    if (operation.ended?.code === "stopped") throw refusedAtStopError();
-    if (operation.ended?.code === "canceled") throw operation.ended;
-    if (!isReleased) throw noWorkerError(prefix, operation.remainingMs());
-    this.#released.add(operation);
+    const { ended } = operation;
+    if (ended?.code === "stopped") throw refusedAtStopError();
+    if (ended !== null && ended.code !== "timeout") throw ended;
+    if (isReleased) return void this.#released.add(operation);
+    const errorOf = directory.workersOf(prefix).count > 0 ? backlogError : noWorkerError;
+    throw errorOf(prefix, operation.remainingMs());
   }
 
   #checkLater(): void {
@@ -83,8 +86,17 @@ export class MissingWorkers {
 
 /** `restMs` is the rest of the message's timeout. That delay keeps the sender from another attempt, which could end in a timeout. */
 export function noWorkerError(prefix: string, restMs: number): HedgerowError {
-  const problem = `sendToOwner: no worker takes the steps of ${JSON.stringify(prefix)}`;
-  return new HedgerowError("unavailable", `${problem}: start its service, or see its log`, {
+  const problem = `no worker takes the steps of ${JSON.stringify(prefix)}`;
+  return unsentError(`${problem}: start its service, or see its log`, restMs);
+}
+
+function backlogError(prefix: string, restMs: number): HedgerowError {
+  const problem = `the workers of ${JSON.stringify(prefix)} have just started, and get the waiting calls gradually`;
+  return unsentError(`${problem}: try again`, restMs);
+}
+
+function unsentError(message: string, restMs: number): HedgerowError {
+  return new HedgerowError("unavailable", `sendToOwner: ${message}`, {
     retryDelayMs: Math.max(1, Math.ceil(restMs)),
   });
 }

@@ -1,7 +1,7 @@
 // Two services share nodes with --workers. The games stay healthy, and must not notice the trouble of the orders.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { KeyStep } from "../../../../src/api/key-states.ts";
-import type { HedgerowError } from "../../../../src/errors.ts";
+import { HedgerowError } from "../../../../src/errors.ts";
 import type { NodeConfig } from "../../../../src/node/config.ts";
 import { ALARM_ROWS } from "../../../../src/states/stored-alarm.ts";
 import { stepRunnerOf } from "../../../kit/step-runner.ts";
@@ -134,6 +134,37 @@ test("a call that waits for a service at a stopping node may be sent to another"
   story.pass(100);
   story.value((story.running[0] as SimulatedNode).core.stop());
   expect(outcomes).toEqual([expect.stringMatching(/^unavailable: the node is stopping/)]);
+});
+
+test.each(["before", "while"])(
+  "a call that is canceled %s it waits for a service ends at once, with its caller's reason",
+  (when) => {
+    const story = new NeighborStory(1);
+    for (const reason of [
+      undefined,
+      new HedgerowError("claim_lost", "the caller's lease is over"),
+    ]) {
+      const caller = new AbortController();
+      if (when === "before") caller.abort(reason);
+      const call = story.start(`${ORDERS}1`, "", { signal: caller.signal, timeoutMs: 5_000 });
+      void story.sleep(100).then(() => caller.abort(reason));
+      const { error, tookMs } = story.outcome(call);
+      expect(error).toMatchObject({ code: reason?.code ?? "canceled" });
+      expect(tookMs).toBeLessThan(200);
+    }
+  },
+);
+
+test("a call that runs out of time behind the backlog of a new worker does not report a missing worker", () => {
+  const story = new NeighborStory(1);
+  story.callOrders(500, 30_000);
+  story.startOrderWorkers(1);
+  story.until("the worker has a step", 1_000, () => story.orders.begun > 0);
+  const outcomes = story.callOrders(1, 200, 500);
+  story.pass(200);
+  expect(outcomes).toEqual([
+    expect.stringMatching(/^unavailable: sendToOwner: the workers of "orders\/" have just started/),
+  ]);
 });
 
 test("handlers that ignore their signals take only their prefix's share of the owner's calls", () => {

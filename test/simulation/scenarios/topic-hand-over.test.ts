@@ -1,6 +1,7 @@
 // A subscription moves from a stopping node to the next. Its messages are complete, or it has a gap.
 import { expect, spyOn, test } from "bun:test";
 import { MAX_TOPIC_MESSAGE_BYTES } from "../../../src/limits.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
 import type { TopicContext } from "../../../src/topics/context.ts";
 import { MAX_BACKLOG_READS } from "../../../src/topics/hand-over/backlog-read-budget.ts";
 import { BacklogServer } from "../../../src/topics/hand-over/backlog-server.ts";
@@ -11,6 +12,7 @@ import {
   MAX_REPLAY_BYTES,
   MAX_REPLAYS,
 } from "../../../src/topics/hand-over/replay-cache.ts";
+import { RING_STREAM } from "../../../src/topics/ring-wire.ts";
 import { RING_BYTES } from "../../../src/topics/topic-ring.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { GAP, publish, TopicStory } from "./topic-kit.ts";
@@ -222,6 +224,24 @@ test("if more tokens come than the budget of reads allows, the first resume, and
     MAX_REPLAYS - MAX_BACKLOG_READS / (2 * members),
   );
   expect(story.subscribe(next, "room", issueToken()).seen).toEqual([]);
+});
+
+test("if a ring grows before the next node's stream of it opens, the catch-up still reads the entries only once", () => {
+  const story = new TopicStory({ nodes: 2 });
+  const [next, other] = story.nodes;
+  story.subscribe(other);
+  const token = other.core.topics.issueResumeToken() as string;
+  const { peers } = (next.core.topics as unknown as { context: TopicContext }).context;
+  const open = peers.stream.bind(peers);
+  using streams = spyOn(peers, "stream").mockImplementation(async (address, kind, ...rest) => {
+    if (kind.name === RING_STREAM.name) await sleep(next.machine, 100);
+    return await open(address, kind, ...rest);
+  });
+  story.cluster.scheduler.after(50, () => publish(other, "1"));
+  expect(story.subscribe(next, "room", token).seen).toEqual(["1"]);
+  // One read finds the checkpoint. A third would spend the budget of reads, and one of the two retries after a loss.
+  const reads = streams.mock.calls.filter(([, kind]) => kind.name === BACKLOG_STREAM.name);
+  expect(reads).toHaveLength(2);
 });
 
 type Fault = (given: ReturnType<typeof handOver>) => void;

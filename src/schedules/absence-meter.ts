@@ -40,9 +40,8 @@ interface Sighting {
 }
 
 /**
- * Measures for how long no process has declared a cron expression, that is, has offered to run the schedule's job by
- * it. All nodes use the meter of the member whose address sorts first. Otherwise each node would have to ask every
- * other node.
+ * Measures for how long no process has declared a cron expression. All nodes use the meter of the member whose address
+ * sorts first. Otherwise each node would have to ask every other node.
  */
 export class AbsenceMeter {
   readonly #sightings = new RecentMap<string, Sighting>(MAX_DECLARATIONS);

@@ -27,9 +27,8 @@ export function repeatRequest(
 ): RepeatRequest {
   checkTime(schedule, time, now);
   const { state, history } = schedule;
-  // The repetition continues the numbering of the time's attempts, its calls of the job. If the history has none, it is
-  // attempt 2, not 1: the time may have run before the oldest entry, and a job may look for half-done work only if its
-  // attempt is above 1.
+  // The repetition continues the numbering of the time's attempts. If the history has none, it is attempt 2, not 1: the
+  // time may have run before the oldest entry, and a job may look for half-done work only if its attempt is above 1.
   const attempts = history.filter((run) => run.time === time).map(({ attempt }) => attempt);
   const attempt = 1 + (attempts.length === 0 ? 1 : Math.max(...attempts));
   const reached = history.filter(supersedesEarlierTimes).map((run) => run.time);

@@ -16,9 +16,9 @@ export interface LocalSchedule extends DeclaredJob {
 }
 
 /**
- * Runs one attempt, a single call of a schedule's job, which the caller has already stored as running. Records its
- * result, and releases the schedule's lock. If the job outlasts the node's stop, the lock is left to expire instead.
- * Returns true if the result is stored and the last scheduled time needs no further attempt.
+ * Runs one attempt, which the caller has already stored as running. Records its result, and releases the schedule's
+ * lock. If the job outlasts the node's stop, the lock is left to expire instead. Returns true if the result is stored
+ * and the last scheduled time needs no further attempt.
  */
 export async function runJob(
   parts: ScheduleParts,

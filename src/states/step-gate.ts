@@ -2,7 +2,7 @@ import { sleep } from "../runtime/operation.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 
 /**
- * Counts the running steps (calls of the user's handlers) of one kind, and can keep new ones back for a limited time.
+ * Counts the running steps of one kind, and can keep new ones back for a limited time.
  * `DecidingAttempts` closes the gate to run a handler alone that is suspected of crashing its process.
  */
 export class StepGate {

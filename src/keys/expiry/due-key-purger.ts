@@ -9,10 +9,8 @@ import type { SeenVersion } from "./purge-due.ts";
 import type { TtlExpirer } from "./ttl-expirer.ts";
 
 /**
- * Purges an expired key as soon as a user's call finds it: writes a tombstone, a version that marks the key as deleted
- * and hides its older versions. A key has expired when its ttl has passed or, for an ephemeral key, when its writer has
- * lost or released its lock. The leader's background loops purge such keys too. But a node that leads only briefly may
- * stop before its loops reach the key, and callers would keep seeing it.
+ * Purges a due key as soon as a user's call finds it. The leader's background loops purge such keys too. But a node
+ * that leads only briefly may stop before its loops reach the key, and callers would keep seeing it.
  */
 export class DueKeyPurger {
   /** Purges in flight, by version and key. All readers of a key share one. */

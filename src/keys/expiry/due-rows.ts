@@ -3,9 +3,7 @@ import { type Fence, NO_APPEND_ID, type StoredEntry, type VersionHead } from "..
 import { type Mark, ttlOf } from "../marks.ts";
 import type { Change, Write } from "../write.ts";
 
-// The log table stores each version of a key as a row, with the id of its write. A due row is an extra row that tells
-// the leader to expire or erase a version later. It is written for a key with a ttl, for an ephemeral key, and for a
-// purge.
+// A due row is written for a key with a ttl, for an ephemeral key, and for a purge.
 //
 // The first two kinds of due row have the id `-`, which makes each write replace the last. Each purge appends a due row
 // instead: a replaced row gets a new timestamp, so a key that is purged often would never become old enough to be

@@ -64,8 +64,8 @@ export interface ExpiryFailure<Version> {
 type RowsUpTo = Pick<VersionHead, "key" | "timestamp">;
 
 /**
- * One term: a period in which this node leads under one fencing token. The loops of this folder purge and erase through
- * this class, so the database rejects their writes once another leader has taken over.
+ * The loops of this folder purge and erase through this class. Their writes carry the term's fencing token, so the
+ * database rejects them once another leader has taken over.
  */
 export class ExpiryTerm {
   readonly store: LogStore;

@@ -1,6 +1,5 @@
 // An actor is stored in several rows: its state, its plain alarm, its named alarms, and one row for each call id, which
-// has that call's result for a retry. A purge is a deletion that also removes a row's older versions. It writes a
-// tombstone too.
+// has that call's result for a retry.
 import type { LogEntry } from "../../api/keys.ts";
 import type { ErasedActor } from "../../api/actors.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";

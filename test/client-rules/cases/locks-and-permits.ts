@@ -1,4 +1,4 @@
-// "Acquiring a lock or permit" and "Counting a lease" of src/client/claims/DESIGN.md. Each case holds for both kinds of claim.
+// "Acquiring a lock or permit" and "Counting a lease" of src/client/lease/DESIGN.md. Each case holds for both kinds of claim.
 import type { Case, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
 import { DONE } from "./responses.ts";

@@ -1,4 +1,4 @@
-// The owners of permits, and work under a permit: "Acquiring a lock or permit" and "Counting a lease" of src/client/claims/DESIGN.md.
+// The owners of permits, and work under a permit: "Acquiring a lock or permit" and "Counting a lease" of src/client/lease/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import { DONE, STATUS } from "./responses.ts";
 

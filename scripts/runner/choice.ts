@@ -31,7 +31,7 @@ export function chooseFor(paths: readonly string[]): Choice {
   const users = FileUsers.ofRepository();
   const chosen = new Set([
     ...(rules.some(({ isQuick }) => isQuick) ? quickFiles() : []),
-    ...paths.flatMap((path) => testsUsing(path, users)),
+    ...paths.flatMap((path) => users.testsUsing(path)),
   ]);
   return {
     checks: CI_CHECKS.filter((check) => rules.some(({ checks }) => checks?.includes(check))),
@@ -52,12 +52,4 @@ function rulesOf(path: string): readonly ChangeRule[] {
 
 function matching(rules: readonly ChangeRule[], path: string): ChangeRule[] {
   return rules.filter(({ paths }) => matchesAny(paths, path));
-}
-
-function testsUsing(path: string, users: FileUsers): string[] {
-  // Through helpers, most tests import most of src.
-  if (/^src\/.*\.ts$/.test(path)) return users.directTestsOf(path);
-  const tests = users.testsOf(path);
-  if (!path.startsWith("test/") || path.endsWith(".md")) return tests;
-  return path.endsWith(".ts") && tests.length > 0 ? tests : users.testsOfFolder(path);
 }

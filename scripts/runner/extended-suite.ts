@@ -1,5 +1,5 @@
-// Runs parts of the extended suite, and remembers each job's result for the present code.
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+// Runs parts of the extended suite, and remembers each job's result for the present version of its part's inputs.
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   failureLines,
@@ -28,36 +28,29 @@ export interface ExtendedSuiteOptions {
   readonly parts: Readonly<Record<string, Part>>;
   /** The files that the parts select from. */
   readonly testFiles: readonly string[];
-  /** Folder for the results and logs of one version of the code. */
-  readonly folder: string;
+  /** The folder for a part's results and logs. Each version of the part's inputs has its own. */
+  readonly folderOf: (name: string) => string;
   /** TEST_SEED of the jobs that run now. */
   readonly seed: number;
   /** Called before a job's result is saved. If it throws, the result is dropped and the run ends. */
-  readonly checkCode?: () => Promise<void>;
+  readonly checkInputs?: (name: string) => Promise<void>;
 }
 
 export class ExtendedSuite {
-  readonly #progress: Record<string, PartProgress>;
-  readonly #progressFile: string;
+  readonly #progress = new Map<string, PartProgress>();
   /** Not saved, so the next run tries them again. */
   readonly #failedInstallations: Result[] = [];
 
-  constructor(private readonly options: ExtendedSuiteOptions) {
-    mkdirSync(options.folder, { recursive: true });
-    this.#progressFile = join(options.folder, "progress.json");
-    this.#progress = existsSync(this.#progressFile)
-      ? JSON.parse(readFileSync(this.#progressFile, "utf8"))
-      : {};
-  }
+  constructor(private readonly options: ExtendedSuiteOptions) {}
 
   /** Runs the part's jobs that have no result yet. A job that has failed does not run again. */
   async continuePart(name: string): Promise<void> {
     const jobs = this.#pendingJobs(name);
     if (jobs.length === 0) return;
     const { needs, lanes } = this.#part(name);
-    const { folder, seed } = this.options;
-    const logs = join(folder, name);
-    console.log(`== ${name}, with the seed ${seed}`);
+    const { folderOf, seed } = this.options;
+    const logs = folderOf(name);
+    console.log(`== ${name}, with the seed ${seed}; the output is in ${logs}`);
     const [startedAt, progress] = [performance.now(), this.#progressOf(name)];
     const secondsBefore = progress.seconds;
 
@@ -69,17 +62,16 @@ export class ExtendedSuite {
     await inLanes(lanes, jobs, async (job) => {
       const result = await runJob(job, logs);
       if (result.failed > 0) console.log(failureOutput(result));
-      await this.options.checkCode?.();
+      await this.options.checkInputs?.(name);
       progress.results.push({ ...result, seed });
       progress.seconds = secondsBefore + (performance.now() - startedAt) / 1_000;
-      this.#save();
+      this.#save(name);
     });
   }
 
   forgetPart(name: string): void {
-    delete this.#progress[name];
-    this.#save();
-    rmSync(join(this.options.folder, name), { recursive: true, force: true });
+    this.#progress.delete(name);
+    rmSync(this.options.folderOf(name), { recursive: true, force: true });
   }
 
   hasResults(name: string): boolean {
@@ -90,13 +82,18 @@ export class ExtendedSuite {
     return this.#failures(name).length === 0 && this.#pendingJobs(name).length === 0;
   }
 
+  /** The time that these parts have run together. */
+  minutesOf(...names: string[]): string {
+    const seconds = names.reduce((sum, name) => sum + this.#progressOf(name).seconds, 0);
+    return `${(seconds / 60).toFixed(1)} min`;
+  }
+
   /** The inconclusive runs, the failed tests with the commands that replay them, and then the state of all parts. */
   summary(): string {
     const names = Object.keys(this.options.parts);
     const failed = names.filter((name) => this.#failures(name).length > 0);
     const pending = names.filter((name) => this.#pendingJobs(name).length > 0);
-    const withMinutes = (name: string) =>
-      `${name} (${(this.#progressOf(name).seconds / 60).toFixed(1)} min)`;
+    const withMinutes = (name: string) => `${name} (${this.minutesOf(name)})`;
     const results = names.flatMap((name) => this.#progressOf(name).results);
     const inconclusive = inconclusiveLines(results);
     const list = (words: readonly string[]) => words.join(", ") || "none";
@@ -124,8 +121,16 @@ export class ExtendedSuite {
   }
 
   #progressOf(name: string): PartProgress {
-    this.#progress[name] ??= { seconds: 0, results: [] };
-    return this.#progress[name];
+    return this.#progress.getOrInsertComputed(name, () => {
+      const file = this.#progressFile(name);
+      return existsSync(file)
+        ? JSON.parse(readFileSync(file, "utf8"))
+        : { seconds: 0, results: [] };
+    });
+  }
+
+  #progressFile(name: string): string {
+    return join(this.options.folderOf(name), "progress.json");
   }
 
   #failures(name: string): SeededResult[] {
@@ -139,8 +144,9 @@ export class ExtendedSuite {
   }
 
   /** Replaces the file in one step, since the run may be killed at any moment. */
-  #save(): void {
-    writeFileSync(`${this.#progressFile}.new`, JSON.stringify(this.#progress, null, 2));
-    renameSync(`${this.#progressFile}.new`, this.#progressFile);
+  #save(name: string): void {
+    const file = this.#progressFile(name);
+    writeFileSync(`${file}.new`, JSON.stringify(this.#progressOf(name), null, 2));
+    renameSync(`${file}.new`, file);
   }
 }

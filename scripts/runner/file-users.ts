@@ -19,6 +19,8 @@ const isTest = (path: string): boolean => path.endsWith(".test.ts");
 export class FileUsers {
   /** For each path, the files of test/ that import or name it. */
   readonly #users = new Map<string, string[]>();
+  /** The results of `testsUsing`, since each part of the extended suite asks for the same paths. */
+  readonly #tests = new Map<string, readonly string[]>();
 
   /** @param texts The text of each TypeScript file of test/, by its path from the repository's root. */
   constructor(private readonly texts: ReadonlyMap<string, string>) {
@@ -40,6 +42,17 @@ export class FileUsers {
     for (const [test, suite] of Object.entries(FOREIGN_SUITES))
       texts.set(test, [texts.get(test), ...textsOf(suite).map(([, text]) => text)].join("\n"));
     return new FileUsers(texts);
+  }
+
+  /** The tests that a change of the file concerns. */
+  testsUsing(path: string): readonly string[] {
+    return this.#tests.getOrInsertComputed(path, () => {
+      // Through helpers, most tests import most of src.
+      if (/^src\/.*\.ts$/.test(path)) return this.directTestsOf(path);
+      const tests = this.testsOf(path);
+      if (!path.startsWith("test/") || path.endsWith(".md")) return tests;
+      return path.endsWith(".ts") && tests.length > 0 ? tests : this.testsOfFolder(path);
+    });
   }
 
   /** The tests that import or name the file themselves. */

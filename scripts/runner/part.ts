@@ -18,6 +18,11 @@ export interface Part {
   readonly files: readonly (string | FileGroup)[];
   /** Patterns of files that the part leaves to another. */
   readonly except?: readonly string[];
+  /**
+   * Patterns of the paths that make a part of the extended suite due, beside its own tests, helpers and pages. Default:
+   * all code.
+   */
+  readonly dependsOn?: readonly string[];
   /** Number of processes that run at the same time. */
   readonly lanes: number;
   readonly needs: readonly ToolName[];

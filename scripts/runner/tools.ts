@@ -12,6 +12,8 @@ interface DebianTool {
 
 /** Programs in a folder of their own, which are installed again only if the command changes. */
 interface FolderTool {
+  /** The versions that the command installs, as this file writes them. */
+  readonly pins: readonly string[];
   install(folder: string): string[];
   /** Variables that let tests find the programs. Each is put before an existing value, as in PATH. */
   paths(folder: string): Environment;
@@ -52,6 +54,7 @@ const bun = (...words: string[]): BuiltTool => ({ build: [process.execPath, ...w
 /** Packages of Debian that must not change the machine: none of their scripts runs. */
 function unpacked(packages: string, variable: string): FolderTool {
   return {
+    pins: [packages],
     install: (folder) => ["sh", "-ec", APT_UNPACK, folder, ...packages.split(" ")],
     paths: (folder) => ({ [variable]: folder }),
   };
@@ -60,6 +63,7 @@ function unpacked(packages: string, variable: string): FolderTool {
 function conda(specs: string, variable: string, path: string): FolderTool {
   const packages = ["-c", "conda-forge", ...specs.split(" ")];
   return {
+    pins: [specs],
     install: (folder) => ["micromamba", "create", "-y", "-p", folder, ...packages],
     paths: (folder) => ({ [variable]: join(folder, path) }),
   };
@@ -70,6 +74,7 @@ function npm(version: string, nodeVersion: string): FolderTool {
   const script = `micromamba create -y -p "$0" -c conda-forge nodejs=${nodeVersion}
     PATH="$0/bin:$PATH" npm install --global --prefix "$0" npm@${version}`;
   return {
+    pins: [version, nodeVersion],
     install: (folder) => ["sh", "-ec", script, folder],
     paths: (folder) => ({ TEST_NPMS: join(folder, "bin") }),
   };
@@ -77,6 +82,7 @@ function npm(version: string, nodeVersion: string): FolderTool {
 
 function go(module: string): FolderTool {
   return {
+    pins: [module],
     install: (folder) => ["env", `GOBIN=${folder}`, "go", "install", module],
     paths: (folder) => ({ PATH: folder }),
   };
@@ -86,6 +92,7 @@ function go(module: string): FolderTool {
 function goToolchain(name: string): FolderTool {
   const fetch = `mkdir -p "$0" && GOTOOLCHAIN=${name} go version`;
   return {
+    pins: [name],
     install: (folder) => ["sh", "-c", fetch, folder],
     paths: () => ({ TEST_GO_TOOLCHAINS: name }),
   };
@@ -94,6 +101,7 @@ function goToolchain(name: string): FolderTool {
 function pip(spec: string, variable: string, path: string): FolderTool {
   const words = ["python3", "-m", "pip", "install", "--no-deps", "--upgrade"];
   return {
+    pins: [spec],
     install: (folder) => [...words, "--target", folder, spec],
     paths: (folder) => ({ [variable]: join(folder, path) }),
   };
@@ -168,6 +176,13 @@ const TOOLS = {
 } satisfies Record<string, DebianTool | FolderTool | BuiltTool>;
 
 export type ToolName = keyof typeof TOOLS;
+
+export function pinsOf(names: readonly ToolName[]): string[] {
+  return names.flatMap((name) => {
+    const tool: DebianTool | FolderTool | BuiltTool = TOOLS[name];
+    return "pins" in tool ? tool.pins : [];
+  });
+}
 
 /** Installs the tools that are missing. Returns the installations that failed. */
 export async function installTools(names: readonly ToolName[], logs: string): Promise<Result[]> {

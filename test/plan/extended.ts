@@ -1,5 +1,18 @@
 // The extended suite: the gate, which each release must pass, and the other parts with the paths that make them due.
 import type { Part } from "../../scripts/runner/part.ts";
+import {
+  ACTORS,
+  ATTACHMENTS,
+  BULK,
+  CLAIMS,
+  inSource,
+  MANIFESTS,
+  NODE_LIFE,
+  PACKAGES,
+  PYTHON,
+  SCHEDULES,
+  TRANSPORTS,
+} from "./code-areas.ts";
 import { inFolder } from "./in-folder.ts";
 import { CLIENT_NEEDS, CLUSTER_NEEDS, POD_NEEDS } from "./needs.ts";
 
@@ -28,6 +41,7 @@ const KUBERNETES = [
   ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
 const PODS = "test/pods/*.test.ts";
+const WORKERS_IN_PODS = "test/pods/workers.test.ts";
 const RELEASE_FILES = ["test/release/*.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
@@ -89,9 +103,10 @@ const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const LOST_WRITES = "test/unit/node/postgres/lost-writes.test.ts";
 const REFUSED_PASSWORD = "test/process/long/refused-password.test.ts";
 const RESTORES = "test/repo/docs/restore.test.ts";
-const STATE_TRIAL = inFolder(
+const STATE_TRIAL = "test/interop/state-trial.test.ts";
+const OTHER_STATE_TRIALS = inFolder(
   "interop",
-  "state-{trial,controls,neighbors}",
+  "state-{controls,neighbors}",
   "ledger-trial",
   "late-bids",
   "migration",
@@ -99,13 +114,15 @@ const STATE_TRIAL = inFolder(
 const INBOX_NEIGHBORS = "test/interop/inbox-neighbors.test.ts";
 const MANY_WORKERS = "test/interop/many-workers.test.ts";
 const INBOX_REMOVALS = "test/interop/inbox-removals.test.ts";
-const SHARED_NODES = inFolder("process/shared-nodes", "move", "flag", "cut-link");
+const MOVE_TO_SHARED_NODES = "test/process/shared-nodes/move.test.ts";
+const SHARED_NODES = inFolder("process/shared-nodes", "flag", "cut-link");
 const PLATFORM_ROLLOUT = "test/process/shared-nodes/platform-rollout.test.ts";
 const BULK_TRIALS = inFolder("interop", "slow-stream", "stream-faults", "bulk-behind-nginx");
 const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-history}.test.ts";
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
+const STARVED_JOBS = "test/interop/starved-jobs.test.ts";
 const SCHEDULES_BEHIND_NGINX = "test/interop/schedules-behind-nginx.test.ts";
 const LOCKS_BEHIND_NGINX = "test/interop/locks-behind-nginx.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
@@ -141,13 +158,16 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAILOVER_TIMES,
   ATTACH_TIMES,
   STATE_TRIAL,
+  OTHER_STATE_TRIALS,
   INBOX_NEIGHBORS,
   INBOX_REMOVALS,
   MANY_WORKERS,
+  MOVE_TO_SHARED_NODES,
   SHARED_NODES,
   PLATFORM_ROLLOUT,
   FAILING_ALARMS,
   JOBS_DUE_TOGETHER,
+  STARVED_JOBS,
   SCHEDULES_BEHIND_NGINX,
   LOCKS_BEHIND_NGINX,
   DELETED_ACTORS,
@@ -161,8 +181,8 @@ export const EXTENDED_ONLY: readonly string[] = [
   LARGE_CLUSTERS,
 ].flat();
 
-/** The parts of `bun run accept`. */
-export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
+/** What each release must pass beyond CI, within an hour. These parts depend on all code. */
+const GATE: Readonly<Record<string, Part>> = {
   simulations: {
     files: [
       ...inFolder(
@@ -202,6 +222,54 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     needs: CLUSTER_NEEDS,
     isLong: true,
   },
+  schedules: {
+    files: [JOBS_DUE_TOGETHER, SCHEDULES_BEHIND_NGINX],
+    lanes: 1,
+    needs: ["nginx", ...CLIENT_NEEDS],
+  },
+  interop: {
+    files: OUTSIDE_SUITES,
+    lanes: 3,
+    needs: [
+      "connectconformance",
+      "h2spec",
+      "protoc-gen-go",
+      "protoc-gen-go-grpc",
+      "envoy",
+      "pyarrow",
+      "sqlite39",
+      "caddy",
+      "haproxy",
+      "nginx",
+      "traefik",
+      "python-client",
+      ...CLUSTER_NEEDS,
+    ],
+  },
+  actors: {
+    files: ["test/interop/worker-trial.test.ts", STATE_TRIAL],
+    lanes: 2,
+    needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
+    isLong: true,
+  },
+  update: {
+    files: ["test/process/releases/rolling-update.test.ts", MOVE_TO_SHARED_NODES],
+    wholeFiles: [MOVE_TO_SHARED_NODES],
+    lanes: 1,
+    needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
+    isTimed: true,
+  },
+  rollout: {
+    files: [WORKERS_IN_PODS],
+    wholeFiles: ALL_FILES,
+    lanes: 1,
+    needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
+    isTimed: true,
+  },
+};
+
+/** Each of these is due when something has changed that it depends on. */
+const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn">>>> = {
   clients: {
     files: inFolder(
       "interop",
@@ -212,12 +280,14 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       "refused-connections",
       "topic-rollout",
     ),
+    dependsOn: [TRANSPORTS, CLAIMS, inSource("http keys topics")].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "haproxy"],
     isLong: true,
   },
   renewals: {
     files: ["test/client-rules/faults/*.test.ts", LOCKS_BEHIND_NGINX],
+    dependsOn: CLAIMS,
     lanes: 2,
     needs: ["nginx", ...CLIENT_NEEDS],
     isLong: true,
@@ -228,31 +298,35 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ATTACH_STOPS,
       "test/process/attach-grants.test.ts",
     ],
+    dependsOn: ATTACHMENTS,
     lanes: 2,
     needs: CLIENT_NEEDS,
     isLong: true,
   },
   states: {
     files: [
-      ...inFolder("interop", "worker-trial", "inbox-{trial,controls}"),
+      ...inFolder("interop", "inbox-{trial,controls}"),
       INBOX_NEIGHBORS,
       INBOX_REMOVALS,
-      ...STATE_TRIAL,
+      ...OTHER_STATE_TRIALS,
       "test/process/blocking-handlers.test.ts",
       DELETED_ACTORS,
       ...SHARED_NODES,
     ],
+    dependsOn: [ACTORS, ATTACHMENTS].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
     isLong: true,
   },
-  schedules: {
-    files: [JOBS_DUE_TOGETHER, SCHEDULES_BEHIND_NGINX],
+  "starved-jobs": {
+    files: [STARVED_JOBS],
+    dependsOn: SCHEDULES,
     lanes: 1,
-    needs: ["nginx", ...CLIENT_NEEDS],
+    needs: CLIENT_NEEDS,
   },
   bulk: {
     files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS, SPILL_STOPS],
+    dependsOn: BULK,
     lanes: 2,
     needs: ["nginx", "node20", ...CLIENT_NEEDS],
     isLong: true,
@@ -271,6 +345,10 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ),
     ],
     withoutTimedTests: PARTLY_TIMED,
+    dependsOn: [
+      inSource("claim-admin http/dashboard keys/watch lock observe router semaphore spill"),
+      "deploy/monitoring/**",
+    ].flat(),
     lanes: 4,
     needs: [...CLUSTER_NEEDS, "chromium", "python-client"],
     isLong: true,
@@ -286,6 +364,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...inFolder("unit/store/postgres", "faults", "inbox-admin", "migration", "table-order"),
     ],
     withoutTimedTests: SPANNER,
+    dependsOn: [inSource("store"), "bun.lock"].flat(),
     // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "faketime"],
@@ -312,31 +391,19 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       "state-history",
       "traffic",
     ),
+    dependsOn: [
+      TRANSPORTS,
+      inSource("keys peers rpc schedules states store"),
+      "proto/**",
+      "lib/**",
+    ].flat(),
     lanes: 3,
     needs: [...POD_NEEDS, ...CLIENT_NEEDS],
     isLong: true,
   },
-  interop: {
-    files: OUTSIDE_SUITES,
-    lanes: 3,
-    needs: [
-      "connectconformance",
-      "h2spec",
-      "protoc-gen-go",
-      "protoc-gen-go-grpc",
-      "envoy",
-      "pyarrow",
-      "sqlite39",
-      "caddy",
-      "haproxy",
-      "nginx",
-      "traefik",
-      "python-client",
-      ...CLUSTER_NEEDS,
-    ],
-  },
   kubernetes: {
     files: KUBERNETES,
+    dependsOn: MANIFESTS,
     lanes: 2,
     needs: [
       ...POD_NEEDS,
@@ -352,13 +419,20 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   },
   pods: {
     files: [PODS],
+    except: [WORKERS_IN_PODS],
     wholeFiles: ALL_FILES,
+    dependsOn: [MANIFESTS, NODE_LIFE].flat(),
     lanes: 1,
     needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
     isTimed: true,
   },
   frameworks: {
     files: FRAMEWORKS,
+    dependsOn: [
+      inSource("socket-io testing"),
+      `${PYTHON}/{django,_channel_layer,_runtime}/**`,
+      `${PYTHON}/{channels,testing,_pytest_plugin,_close_on_signal}.py`,
+    ].flat(),
     lanes: 2,
     needs: ["redis", "python-client", "newest-python", ...CLUSTER_NEEDS],
   },
@@ -368,6 +442,13 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ...INSTALLERS,
       ...inFolder("repo/package", "install", "first-command"),
     ],
+    dependsOn: [
+      PACKAGES,
+      inSource("launcher"),
+      "scripts/{release,api-reference}/**",
+      "scripts/{api-reference,build,compile,generate-package,release}.ts",
+      "build.ts",
+    ].flat(),
     lanes: 1,
     needs: [
       "oldest-npm",
@@ -391,6 +472,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       CLIENT_INSTALLERS,
       "test/unit/client/slow/node-http.test.ts",
     ],
+    dependsOn: [PACKAGES, TRANSPORTS, inSource("runtime"), `${PYTHON}/_runtime/**`].flat(),
     lanes: 1,
     needs: [
       "node20",
@@ -405,12 +487,14 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   },
   postgres18: {
     files: ["test/contract/postgres/", "test/kit/postgres/"],
+    dependsOn: inSource("store/postgres"),
     lanes: 2,
     needs: ["postgres18", "pgbouncer"],
   },
   scale: {
     files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
     wholeFiles: ALL_FILES,
+    dependsOn: inSource("members owners peers workers store/postgres/connection"),
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "haproxy"],
     isLong: true,
@@ -428,6 +512,7 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       ),
     ],
     wholeFiles: FAILOVER_TIMES,
+    dependsOn: inSource("claim-admin keys/watch leader lease lock members owners semaphore"),
     lanes: 1,
     needs: CLUSTER_NEEDS,
     isTimed: true,
@@ -438,12 +523,13 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
       FAILING_ALARMS,
       INBOX_NEIGHBORS,
       ...inFolder("interop", "{client,attach,update,watch}-trial", "client-races"),
-      ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
+      "test/process/releases/hanging-fetches.test.ts",
       "test/release/from-clone.test.ts",
       "test/repo/docs/year.test.ts",
       PLATFORM_ROLLOUT,
     ],
     wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS, PLATFORM_ROLLOUT],
+    dependsOn: [TRANSPORTS, CLAIMS, ATTACHMENTS, ACTORS].flat(),
     lanes: 1,
     needs: [...CLIENT_NEEDS, "haproxy"],
     isTimed: true,
@@ -470,6 +556,10 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
         "stop-while-starting",
       ),
     ],
+    dependsOn: [
+      NODE_LIFE,
+      inSource("cli/dev cli/doctor store/spanner store/postgres/connection"),
+    ].flat(),
     lanes: 1,
     needs: CLUSTER_NEEDS,
     isTimed: true,
@@ -479,6 +569,11 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
     files: [MEASURED, "test/process/releases/clients.test.ts"],
     except: LONG_LOADS,
     wholeFiles: ALL_FILES,
+    dependsOn: [
+      TRANSPORTS,
+      inSource("concurrency http messaging peers router runtime"),
+      "bun.lock",
+    ].flat(),
     lanes: 1,
     needs: ["nats", "redis", ...CLIENT_NEEDS],
     isLong: true,
@@ -487,9 +582,13 @@ export const EXTENDED_PARTS: Readonly<Record<string, Part>> = {
   loads: {
     files: [...LONG_LOADS, "test/interop/bulk-neighbors.test.ts"],
     wholeFiles: ALL_FILES,
+    dependsOn: [BULK, inSource("cli/transfer keys states")].flat(),
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,
     isTimed: true,
   },
 };
+
+/** The parts of `bun run accept`. */
+export const EXTENDED_PARTS: Readonly<Record<string, Part>> = { ...GATE, ...OTHER_PARTS };

@@ -1,5 +1,7 @@
-// A timed part of the extended suite runs only a file's timed tests, so the file's other tests must run elsewhere.
+// The parts of the extended suite lose no test, and depend on paths that exist.
 import { expect, test } from "bun:test";
+import { root } from "../../../scripts/bun.ts";
+import { PINNED_BUN } from "../../../scripts/runner/part-inputs.ts";
 import { allTestFiles, filesOf, type Part, selectionOf } from "../../../scripts/runner/part.ts";
 import { CI_PARTS, quickFiles } from "../../plan/ci.ts";
 import { EXTENDED_PARTS } from "../../plan/extended.ts";
@@ -24,4 +26,10 @@ test("the tests that a timed part leaves out run in another part or in CI", () =
 test("control: a file that is only in a timed part is found", () => {
   const files = ["test/unit/cli/slow/doctor-cluster.test.ts"];
   expect(filesWithLostTests([{ files, lanes: 1, needs: [], isTimed: true }])).toEqual(files);
+});
+
+test("each pattern that makes a part due matches a file", () => {
+  const patterns = Object.values(EXTENDED_PARTS).flatMap(({ dependsOn = [] }) => dependsOn);
+  const matchesNone = (pattern: string) => new Bun.Glob(pattern).scanSync(root).next().done;
+  expect([...new Set([PINNED_BUN, ...patterns])].filter(matchesNone)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-// The guards of `bun run accept`, in a repository that has the scripts and one small test.
+// `bun run accept`, in a repository that has the scripts, a gate of one small test, and one other part.
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { cp } from "node:fs/promises";
@@ -11,34 +11,66 @@ import { until } from "../../../kit/wait.ts";
 const FILES = {
   ".gitignore": ".tmp/\n",
   "README.md": "first",
-  "test/plan/extended.ts":
-    'export const EXTENDED_PARTS = { only: { files: ["test/a.test.ts"], lanes: 1, needs: [] } };',
+  "docs/read.md": "first",
+  "src/lock/lock.ts": "",
+  "src/spill/spill.ts": "",
+  "test/kit/released.ts": 'export const LAST_RELEASE = { name: "released" };',
+  "test/kit/wait.ts": "",
+  "test/plan/extended.ts": `export const EXTENDED_PARTS = {
+    only: { files: ["test/a.test.ts"], lanes: 1, needs: [] },
+    bulk: { files: ["test/bulk/b.test.ts"], dependsOn: ["src/spill/**"], lanes: 1, needs: [] },
+    old: { files: ["test/old/c.test.ts"], dependsOn: [], lanes: 1, needs: ["postgres18"] },
+  };`,
   "test/a.test.ts": `import { test } from "bun:test";
     test("waits", async () => {
-      await Bun.write(".tmp/begun", "");
+      await Bun.write(".tmp/begun", await Bun.file("docs/read.md").text());
       while (!(await Bun.file(".tmp/continue").exists())) await Bun.sleep(10);
     });`,
+  "test/bulk/b.test.ts": `import { test } from "bun:test"; import "./helper.ts"; import "../kit/wait.ts";
+    test("passes", () => {});`,
+  "test/bulk/helper.ts": "",
+  "test/old/c.test.ts": "",
 };
 
-/** Starts the extended suite, and returns while its test waits. */
-async function waitingRun() {
+/** A repository whose last commit is its last release. */
+async function repository() {
   const folder = await temporaryFolder();
   await cp(join(root, "scripts"), join(folder, "scripts"), { recursive: true });
-  for (const [path, text] of Object.entries(FILES)) await Bun.write(join(folder, path), text);
-  await Bun.$`git init -q && git add -A && git -c user.name=test -c user.email=test@example.com commit -qm test`.cwd(
-    folder,
-  );
+  const write = (path: string, text = "// changed") => Bun.write(join(folder, path), text);
+  for (const [path, text] of Object.entries(FILES)) await write(path, text);
+  const commit = (tag: string) =>
+    Bun.$`git init -q && git add -A && git -c user.name=test -c user.email=test@example.com commit -qm test && git tag ${tag}`.cwd(
+      folder,
+    );
+  await commit("released");
   const start = (...flags: string[]) =>
     startProcess(flags, folder, {}, [process.execPath, "scripts/accept.ts"]);
   const outcomeOf = async (run = start()) => [await run.ended(), run.stderr];
-  const first = start();
-  await until("the test has begun", () => existsSync(join(folder, ".tmp/begun")));
   return {
     folder,
+    write,
+    commit,
+    start,
+    outcomeOf,
     accept: (...flags: string[]) => outcomeOf(start(...flags)),
+    async outputOf(...flags: string[]) {
+      const run = start(...flags);
+      await run.ended();
+      return run.stdout;
+    },
+  };
+}
+
+/** Starts the extended suite, and returns while the gate's test waits. */
+async function waitingRun() {
+  const repo = await repository();
+  const first = repo.start();
+  await until("the test has begun", () => existsSync(join(repo.folder, ".tmp/begun")));
+  return {
+    ...repo,
     async finish() {
-      await Bun.write(join(folder, ".tmp/continue"), "");
-      return outcomeOf(first);
+      await repo.write(".tmp/continue");
+      return repo.outcomeOf(first);
     },
   };
 }
@@ -52,13 +84,66 @@ test("a second run in the same clone is refused, and the first one passes", asyn
   expect(await finish()).toEqual([0, ""]);
 });
 
-test("an edit stops the run, and the interrupted file counts for neither version", async () => {
-  const { folder, accept, finish } = await waitingRun();
-  await Bun.write(join(folder, "README.md"), "second");
-  expect(await finish()).toEqual([2, expect.stringContaining("the code has changed")]);
-  expect(await accept("--status")).toEqual([1, ""]);
-  await Bun.write(join(folder, "README.md"), "first");
-  expect(await accept("--status")).toEqual([1, ""]);
+test.each(["src/lock/lock.ts", "docs/read.md"] as const)(
+  "an edit of %s stops the gate, and the interrupted file counts for neither version",
+  async (path) => {
+    const { write, accept, finish } = await waitingRun();
+    await write(path);
+    expect(await finish()).toEqual([2, expect.stringContaining("the code has changed")]);
+    expect(await accept("--status")).toEqual([1, ""]);
+    await write(path, FILES[path]);
+    expect(await accept("--status")).toEqual([1, ""]);
+  },
+);
+
+test("an edit of a page that no test reads neither stops the gate nor voids its results", async () => {
+  const { write, outputOf, finish } = await waitingRun();
+  await write("README.md", "second");
+  expect(await finish()).toEqual([0, ""]);
+  await write("README.md", "third");
+  expect(await outputOf("gate", "--status")).toMatch(/\nthe gate has passed in [\d.]+ min\n$/);
+  await write("src/lock/lock.ts");
+  expect(await outputOf("gate", "--status")).toMatch(/still to run: only\n0 tests passed.*\n$/);
+});
+
+test.each([
+  ["src/spill/spill.ts", "is due: src/spill/spill.ts"],
+  ["src/spill/new.ts", "is due: src/spill/new.ts"],
+  ["src/launcher/pinned-bun.ts", "is due: src/launcher/pinned-bun.ts"],
+  ["test/bulk/helper.ts", "is due: test/bulk/helper.ts"],
+  ["src/spill/DESIGN.md", "is not due"],
+  ["src/lock/lock.ts", "is not due"],
+  ["test/kit/wait.ts", "is not due"],
+])("after a change of %s, a part that depends on src/spill %s", async (path, verdict) => {
+  const { write, outputOf } = await repository();
+  await write(path);
+  expect(await outputOf("due", "--status")).toContain(`\nbulk ${verdict}\n`);
+});
+
+test("a new version of a program makes only the parts due that need it", async () => {
+  const { folder, write, outputOf } = await repository();
+  const tools = await Bun.file(join(folder, "scripts/runner/tools.ts")).text();
+  await write("scripts/runner/tools.ts", tools.replace('"postgresql=18"', '"postgresql=19"'));
+  expect(await outputOf("due", "--status")).toContain(
+    "\nbulk is not due\nold is due: postgresql=19\n",
+  );
+});
+
+test("a due part's result lasts until its own inputs change, and --base counts from another commit", async () => {
+  const { write, commit, accept, outputOf } = await repository();
+  await write("src/spill/spill.ts");
+  expect(await outputOf("due")).toContain("\npassed: bulk ");
+  await write("src/lock/lock.ts");
+  expect(await accept("due", "--status")).toEqual([0, ""]);
+  await write("src/spill/spill.ts", "// changed again");
+  expect(await accept("due", "--status")).toEqual([1, ""]);
+  await commit("later");
+  expect(await accept("due", "--status", "--base", "later")).toEqual([0, ""]);
+  expect(await accept("due", "--base", "none")).toEqual([2, expect.stringContaining("no commit")]);
+  expect(await accept("gate", "--base", "later")).toEqual([
+    2,
+    expect.stringContaining("--base only"),
+  ]);
 });
 
 test("a seed for a part with results is refused without --again", async () => {

@@ -31,7 +31,7 @@ async function suiteWith(settings: Partial<Part>, sources: readonly string[]) {
     join(folder, "run.ts"),
     `import { exitOnInterruption } from "${root}/scripts/runner/job.ts";
     import { ExtendedSuite } from "${root}/scripts/runner/extended-suite.ts";
-    const run = new ExtendedSuite({ ...${JSON.stringify({ parts, testFiles, folder })}, seed: Number(process.argv[2]) });
+    const run = new ExtendedSuite({ ...${JSON.stringify({ parts, testFiles })}, folderOf: () => "${folder}/results", seed: Number(process.argv[2]) });
     exitOnInterruption(() => console.log(run.summary()));
     await run.continuePart("only");
     console.log(run.summary());

@@ -16,6 +16,12 @@ import {
 import { file_hedgerow_v1_owners } from "../../src/gen/hedgerow/v1/owners_pb.ts";
 import { file_hedgerow_v1_peer } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { file_hedgerow_v1_spill } from "../../src/gen/hedgerow/v1/spill_pb.ts";
+import { file_hedgerow_v1_actors } from "../../src/gen/hedgerow/v1/actors_pb.ts";
+import { file_hedgerow_v1_feeds } from "../../src/gen/hedgerow/v1/feeds_pb.ts";
+import { file_hedgerow_v1_forward } from "../../src/gen/hedgerow/v1/forward_pb.ts";
+import { file_hedgerow_v1_inbox } from "../../src/gen/hedgerow/v1/inbox_pb.ts";
+import { file_hedgerow_v1_topics } from "../../src/gen/hedgerow/v1/topics_pb.ts";
+import { file_hedgerow_v1_workers } from "../../src/gen/hedgerow/v1/workers_pb.ts";
 import { decodeCallMessage, encodeCallMessage } from "../../src/peers/call.ts";
 import { PlainCodec } from "../../src/rpc/plain-codec.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
@@ -90,6 +96,12 @@ const MESSAGES = [
   file_hedgerow_v1_owners,
   file_hedgerow_v1_peer,
   file_hedgerow_v1_spill,
+  file_hedgerow_v1_actors,
+  file_hedgerow_v1_feeds,
+  file_hedgerow_v1_forward,
+  file_hedgerow_v1_inbox,
+  file_hedgerow_v1_topics,
+  file_hedgerow_v1_workers,
 ]
   .flatMap(({ services }) => services.flatMap(({ methods }) => methods))
   .flatMap(({ input, output }) => [input, output]);

@@ -119,6 +119,7 @@ function scalar(prng: Prng, type: ScalarType, real: PlausibleValue | undefined):
     case ScalarType.DOUBLE:
       return prng.pick([0, 1.5, -1, 2 ** 53, 1e308, Number.NaN, Number.POSITIVE_INFINITY]);
     case ScalarType.UINT32:
+    case ScalarType.FIXED32:
       return Number(BigInt.asUintN(32, BigInt(whole ?? prng.pick(WHOLE))));
     case ScalarType.INT32:
       return Number(BigInt.asIntN(32, BigInt(whole ?? prng.pick(WHOLE))));

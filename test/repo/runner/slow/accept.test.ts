@@ -11,7 +11,7 @@ import { until } from "../../../kit/wait.ts";
 const FILES = {
   ".gitignore": ".tmp/\n",
   "README.md": "first",
-  "docs/read.md": "first",
+  "pages/read.md": "first",
   "src/lock/lock.ts": "",
   "src/spill/spill.ts": "",
   "test/kit/released.ts": 'export const LAST_RELEASE = { name: "released" };',
@@ -23,7 +23,7 @@ const FILES = {
   };`,
   "test/a.test.ts": `import { test } from "bun:test";
     test("waits", async () => {
-      await Bun.write(".tmp/begun", await Bun.file("docs/read.md").text());
+      await Bun.write(".tmp/begun", await Bun.file("pages/read.md").text());
       while (!(await Bun.file(".tmp/continue").exists())) await Bun.sleep(10);
     });`,
   "test/bulk/b.test.ts": `import { test } from "bun:test"; import "./helper.ts"; import "../kit/wait.ts";
@@ -84,7 +84,7 @@ test("a second run in the same clone is refused, and the first one passes", asyn
   expect(await finish()).toEqual([0, ""]);
 });
 
-test.each(["src/lock/lock.ts", "docs/read.md"] as const)(
+test.each(["src/lock/lock.ts", "pages/read.md"] as const)(
   "an edit of %s stops the gate, and the interrupted file counts for neither version",
   async (path) => {
     const { write, accept, finish } = await waitingRun();

@@ -28,24 +28,18 @@ export class FrameReader {
     this.#rest = bytes.subarray(at);
   }
 }
-/** Writes frames, either together once per event loop turn, or each by itself. */
+
+/** Writes the frames of one event loop turn together. */
 export class FrameWriter {
   #pending: Buffer[] = [];
   #blocked: Buffer | null = null;
   #scheduled = false;
 
-  constructor(
-    private readonly socket: Socket<unknown>,
-    private readonly together = true,
-  ) {}
+  constructor(private readonly socket: Socket<unknown>) {}
 
   write(frame: Buffer): void {
     this.#pending.push(frame);
     if (this.#scheduled || this.#blocked !== null) return;
-    if (!this.together) {
-      this.flush();
-      return;
-    }
     this.#scheduled = true;
     queueMicrotask(() => this.flush());
   }

@@ -1,5 +1,5 @@
 // The physical limit of a call between two processes: frames with a length and a call number on one TCP connection,
-// many in progress at once. Frames of one event loop turn share a write, unless `apart` is set.
+// many in progress at once. Frames of one event loop turn share a write.
 import type { Call } from "../harness/load.ts";
 import { playRole } from "../harness/roles.ts";
 import { FrameReader, FrameWriter, frameOf } from "./frames.ts";
@@ -10,14 +10,14 @@ interface Connection {
 }
 
 /** Responds to every call with the result of `handle`. */
-function serveFrames(handle: (payload: Buffer) => Buffer, together: boolean): number {
+function serveFrames(handle: (payload: Buffer) => Buffer): number {
   const listener = Bun.listen<Connection>({
     hostname: "127.0.0.1",
     port: 0,
     socket: {
       open(socket) {
         socket.setNoDelay(true);
-        socket.data = { reader: new FrameReader(), writer: new FrameWriter(socket, together) };
+        socket.data = { reader: new FrameReader(), writer: new FrameWriter(socket) };
       },
       data({ data: { reader, writer } }, chunk) {
         reader.read(chunk, (call, payload) => writer.write(frameOf(call, handle(payload))));
@@ -29,10 +29,7 @@ function serveFrames(handle: (payload: Buffer) => Buffer, together: boolean): nu
 }
 
 /** Connects. The returned function sends a payload, and resolves with the response's payload. */
-async function connectFrames(
-  port: number,
-  together: boolean,
-): Promise<(payload: Buffer) => Promise<Buffer>> {
+async function connectFrames(port: number): Promise<(payload: Buffer) => Promise<Buffer>> {
   const reader = new FrameReader();
   const waiting = new Map<number, (payload: Buffer) => void>();
   const settle = (call: number, payload: Buffer) => {
@@ -45,7 +42,7 @@ async function connectFrames(
     socket: {
       open(opened) {
         opened.setNoDelay(true);
-        opened.data = new FrameWriter(opened, together);
+        opened.data = new FrameWriter(opened);
       },
       data: (_, chunk) => reader.read(chunk, settle),
       drain: (drained) => drained.data.flush(),
@@ -69,14 +66,11 @@ function toAll(servers: readonly ((payload: Buffer) => Promise<Buffer>)[], paylo
 
 if (import.meta.main) {
   await playRole({
-    server: async ({ apart }) => ({
-      port: serveFrames((payload) => payload, apart !== true),
-      apart: apart === true,
-    }),
-    client: async ({ port, first, second, apart }) => {
+    server: async () => ({ port: serveFrames((payload) => payload) }),
+    client: async ({ port, first, second }) => {
       const payload = Buffer.alloc(64, "x");
       const ports = port === undefined ? [first, second] : [port];
-      const servers = ports.map((each) => connectFrames(Number(each), apart !== true));
+      const servers = ports.map((each) => connectFrames(Number(each)));
       return toAll(await Promise.all(servers), payload);
     },
   });

@@ -1,9 +1,9 @@
 import { expect } from "bun:test";
 import { join } from "node:path";
-import type { ManyNodes } from "../../../bench/contenders/many.ts";
+import type { ManyNodes } from "./children/many-nodes.ts";
 import { realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
 
-const script = join(import.meta.dir, "../../../bench/contenders/many.ts");
+const script = join(import.meta.dir, "children/many-nodes.ts");
 const MOST_BYTES = 50;
 const MOST_MB = 151 * 2;
 /** After such a stall the nodes are not idle: they send updates and create garbage. */
@@ -17,7 +17,7 @@ async function measure(): Promise<ManyNodes> {
   return JSON.parse(text) as ManyNodes;
 }
 
-/** Short version of `bun run bench many`. */
+/** ckit documents 20 MB and 50 B/s for each of 151 nodes. */
 testInRealTime(
   "151 idle nodes in one process send little, and take less than 2 MB each",
   async () => {

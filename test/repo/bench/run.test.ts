@@ -33,7 +33,7 @@ test("a benchmark that the store does not support is rejected, and the supported
   });
   expect(await bench("puts")).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^no benchmark puts: there are rpc, put, get, /),
+    stderr: expect.stringMatching(/^no benchmark puts: there are put, get, /),
   });
   expect(await bench("put", "--store", "redis")).toMatchObject({
     code: 1,

@@ -1,10 +1,8 @@
-// `bun bench/contenders/many.ts NODES SECONDS` runs idle nodes in this process, and prints one line of JSON.
-import { Hedgerow } from "../../src/hedgerow.ts";
-import { memoryNetwork } from "../../src/peers/memory-network.ts";
+// `bun many-nodes.ts NODES SECONDS` runs idle nodes in this process, and prints one line of JSON.
+import { Hedgerow } from "../../../../src/hedgerow.ts";
+import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 
 export interface ManyNodes {
-  /** Milliseconds from the first start until each node knows all others. */
-  readonly startMs: number;
   /** Resident memory of the process. */
   readonly megabytes: number;
   /**
@@ -13,8 +11,6 @@ export interface ManyNodes {
    */
   readonly probes: number;
   readonly besides: number;
-  /** Share of one core. */
-  readonly cpu: number;
 }
 
 const [count, seconds] = process.argv.slice(2).map(Number) as [number, number];
@@ -52,14 +48,11 @@ while (nodes.some((node) => node.members().length < count)) {
   if (performance.now() - begun > GIVE_UP_MS) throw new Error(`not all of ${count} know all`);
   await Bun.sleep(10);
 }
-const startMs = performance.now() - begun;
 await Bun.sleep(SETTLE_MS);
 
 const before = await sent();
-const cpuBefore = process.cpuUsage();
 const since = performance.now();
 await Bun.sleep(1_000 * seconds);
-const { user, system } = process.cpuUsage(cpuBefore);
 const elapsed = (performance.now() - since) / 1e3;
 const after = await sent();
 Bun.gc(true); // otherwise the result includes random amounts of garbage
@@ -67,11 +60,9 @@ await Bun.sleep(RETURN_MS);
 const megabytes = process.memoryUsage.rss() / 2 ** 20;
 const each = (key: keyof typeof before) => (after[key] - before[key]) / elapsed / count;
 const measured: ManyNodes = {
-  startMs,
   megabytes,
   probes: each("probes"),
   besides: each("lists") + each("others"),
-  cpu: (user + system) / 1e6 / elapsed,
 };
 console.log(JSON.stringify(measured));
 await Promise.all(nodes.map((node) => node.stop()));

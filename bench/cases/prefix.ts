@@ -1,8 +1,0 @@
-import { newFile } from "../contenders/node.ts";
-import { prefixCase } from "../contenders/prefix.ts";
-import type { Benchmark } from "../harness/harness.ts";
-
-export const benchmark: Benchmark = {
-  summary: "list and mirror of a prefix on a follower, among 1 million keys",
-  cases: [prefixCase(newFile)],
-};

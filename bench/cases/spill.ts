@@ -103,7 +103,7 @@ function sizes(task: SpillWork["task"], title: string): Case {
   const of = (name: string, role: Contender["role"], totalBytes: number) =>
     contender(name, role, "spill.ts", { subject: "ours", task, recordBytes: 1024, totalBytes });
   return {
-    title: `${title}, 1 KiB, by size`,
+    title: `${title}, by size, 1 KiB`,
     metrics: METRICS,
     warmUpSeconds: 0,
     contenders: [of("1 GB", "limit", 1024 * MB), of("4 GB", "ours", 4096 * MB)],

@@ -1,6 +1,6 @@
 // One client of each language with 20,000 watches of distinct keys, on PostgreSQL: watch-load/DRIVER.md.
+// `bun run bench growth --case watches` measures the memory and CPU time of watches.
 import { describe, expect } from "bun:test";
-import { processorTimeUs } from "../../../bench/harness/processes.ts";
 import { connect, silentLogger } from "../../../src/client/node.ts";
 import { preparedDrivers } from "../../interop/client-trial/prepared-drivers.ts";
 import { atEnd } from "../../kit/at-end.ts";
@@ -111,18 +111,8 @@ async function checkManyWatches(language: Language): Promise<void> {
 
   using stalls = new StallMeter(() => [node]);
   await driver.run("hold");
-  let watches = 0;
-  for (const count of [0, WATCHES / 10, WATCHES]) {
-    const stopwatch = new Stopwatch();
-    await driver.run(`watch many/ ${watches} ${count}`);
-    watches = count;
-    await driver.untilWatched([node, nextNode], count);
-    const startMs = stopwatch.read().ms.toFixed(0);
-    const [clientMb, nodeMb] = [(await driver.memoryWithoutGarbage()) / 1e6, node.memoryMb];
-    print(
-      `${count} watches after ${startMs} ms: client ${clientMb.toFixed(0)} MB, node ${nodeMb.toFixed(0)} MB`,
-    );
-  }
+  await driver.run(`watch many/ 0 ${WATCHES}`);
+  await driver.untilWatched([node, nextNode], WATCHES);
   // A client leaves a node that does not respond for seconds.
   if ((await watchesOf(node)) < WATCHES)
     throw stalls.errorFor("the client has left its first node", 1_000);
@@ -131,20 +121,15 @@ async function checkManyWatches(language: Language): Promise<void> {
     await putAll(writer, keys, number);
     await driver.untilReceived("awake", received + keys.length);
   };
-  const delivering = new Stopwatch();
   await deliver(leader, KEYS, 1);
-  print(`a put to each key was delivered after ${delivering.read().ms.toFixed(0)} ms`);
   await putAll(idleLeader, KEYS, 1);
 
   const delayStopwatch = new Stopwatch();
   const [delay = 0, idleDelay = 0] = await medianDelays([node, idleNode]);
   const delayPhase = delayStopwatch.read();
   print(`another watcher's delay ${delay.toFixed(2)} ms, at an idle node ${idleDelay.toFixed(2)}`);
-  const processorBefore = await processorTimeUs(node);
   const [rate = 0, idleRate = 0] = await queryRates(server, ["watched", "idle"]);
   print(`${rate.toFixed(1)} queries a second, without watches and leases ${idleRate.toFixed(1)}`);
-  const busyShare = ((await processorTimeUs(node)) - processorBefore) / 1_000 / IDLE_MS;
-  print(`the node used ${(100 * busyShare).toFixed(0)} % of a core meanwhile`);
   for (const each of idle.living) each.signal("SIGKILL");
 
   const sinceNodeKill = new Stopwatch();

@@ -94,7 +94,7 @@ const COLUMNS = [
   ...["statements", "rows read"].map((title) => ({ title, heading: title, format: whole })),
 ];
 
-/** The Markdown table of docs/internals/benchmarks.md: the costs of the large size, each with its ratio. */
+/** A Markdown table of the costs of the large size, each with its ratio. */
 export function overviewOf(
   cases: readonly { readonly title: string; readonly runs?: Runs }[],
 ): string {

@@ -28,7 +28,7 @@ Runs the parts that are due and then the gate, or the given ones. Continues wher
   --again        first forget the results of these parts
   --base COMMIT  the changes since this commit make parts due; default: the last release
   --seed N       use this seed instead of a new one
-  --status       only print which parts are due, and what has passed
+  --status       only print which parts are due, and what has passed; exits with 1 unless all have passed
   --only TEXT    run the files with TEXT in their paths, and remember nothing
 The gate: ${GATE.join(", ")}
 Other parts: ${OTHER_PARTS.join(", ")}`;
@@ -71,12 +71,12 @@ async function findDueParts(
   if (before === null)
     refuse(`${base} is no commit of this clone: fetch it, or give another with --base`);
   const changed = changedPaths(before, version);
-  const formerTools = before.has(TOOLS)
+  const toolsBefore = before.has(TOOLS)
     ? await Bun.$`git cat-file blob ${before.get(TOOLS)}`.cwd(root).text()
     : "";
   console.log(`== changes since ${base}`);
   return OTHER_PARTS.filter((name) => {
-    const [first, ...others] = inputsOf(name).changesAmong(changed, formerTools);
+    const [first, ...others] = inputsOf(name).changesAmong(changed, toolsBefore);
     const more = others.length > 0 ? ` and ${others.length} more` : "";
     console.log(first === undefined ? `${name} is not due` : `${name} is due: ${first}${more}`);
     return first !== undefined;

@@ -7,8 +7,8 @@ import { pinsOf } from "./tools.ts";
 
 /** Each part runs on this version of Bun. */
 export const PINNED_BUN = "src/launcher/pinned-bun.ts";
-/** A part depends on those of these files that its tests use. CI runs the kit, which nearly all tests use. */
-const OWN_FILES = /^(examples\/|test\/(?!kit\/))/;
+/** Files that count for a part if its tests use them. The kit is left out, since it would make nearly all parts due. */
+const TEST_SUPPORT = /^(bench\/|examples\/|test\/(?!kit\/))/;
 
 export class PartInputs {
   readonly #tests: ReadonlySet<string>;
@@ -23,24 +23,25 @@ export class PartInputs {
 
   includes(path: string): boolean {
     const { dependsOn } = this.part;
-    if (path.endsWith(".md")) return this.#isUsed(path);
+    // A pattern of a folder must not select its DESIGN.md.
+    if (path.endsWith(".md")) return dependsOn?.includes(path) || this.#isUsed(path);
     if (dependsOn === undefined || matchesAny([PINNED_BUN, ...dependsOn], path)) return true;
-    return OWN_FILES.test(path) && this.#isUsed(path);
+    return TEST_SUPPORT.test(path) && this.#isUsed(path);
   }
 
-  /** Differs between two versions of the code if an input or the part's own definition differs. */
+  /** Differs between two versions of the code if an input, the part's own definition or the running Bun differs. */
   hashIn(version: CodeVersion): string {
     const files = [...version].filter(([path]) => this.includes(path));
-    const text = JSON.stringify([this.part, pinsOf(this.part.needs), files]);
+    const text = JSON.stringify([this.part, Bun.version, pinsOf(this.part.needs), files]);
     return createHash("sha256").update(text).digest("hex").slice(0, 12);
   }
 
   /**
    * The changed paths and the new versions of programs that make the part due.
-   * @param formerTools The text of tools.ts before the change.
+   * @param toolsBefore The text of tools.ts before the change.
    */
-  changesAmong(changed: readonly string[], formerTools: string): string[] {
-    const newPins = pinsOf(this.part.needs).filter((pin) => !formerTools.includes(`"${pin}"`));
+  changesAmong(changed: readonly string[], toolsBefore: string): string[] {
+    const newPins = pinsOf(this.part.needs).filter((pin) => !toolsBefore.includes(`"${pin}"`));
     return [...newPins, ...changed.filter((path) => this.includes(path))];
   }
 

@@ -19,8 +19,8 @@ export interface Part {
   /** Patterns of files that the part leaves to another. */
   readonly except?: readonly string[];
   /**
-   * Patterns of the paths that make a part of the extended suite due, beside its own tests, helpers and pages. Default:
-   * all code.
+   * Patterns of the paths that make a part of the extended suite due, beside its own tests, helpers and pages. A page
+   * counts only by its exact path. Default: all code.
    */
   readonly dependsOn?: readonly string[];
   /** Number of processes that run at the same time. */

@@ -11,6 +11,7 @@ import { until } from "../../../kit/wait.ts";
 const FILES = {
   ".gitignore": ".tmp/\n",
   "README.md": "first",
+  "bench/cluster.ts": "",
   "pages/read.md": "first",
   "src/lock/lock.ts": "",
   "src/spill/spill.ts": "",
@@ -18,7 +19,7 @@ const FILES = {
   "test/kit/wait.ts": "",
   "test/plan/extended.ts": `export const EXTENDED_PARTS = {
     only: { files: ["test/a.test.ts"], lanes: 1, needs: [] },
-    bulk: { files: ["test/bulk/b.test.ts"], dependsOn: ["src/spill/**"], lanes: 1, needs: [] },
+    bulk: { files: ["test/bulk/b.test.ts"], dependsOn: ["src/spill/**", "pages/named.md"], lanes: 1, needs: [] },
     old: { files: ["test/old/c.test.ts"], dependsOn: [], lanes: 1, needs: ["postgres18"] },
   };`,
   "test/a.test.ts": `import { test } from "bun:test";
@@ -27,6 +28,7 @@ const FILES = {
       while (!(await Bun.file(".tmp/continue").exists())) await Bun.sleep(10);
     });`,
   "test/bulk/b.test.ts": `import { test } from "bun:test"; import "./helper.ts"; import "../kit/wait.ts";
+    import "../../bench/cluster.ts";
     test("passes", () => {});`,
   "test/bulk/helper.ts": "",
   "test/old/c.test.ts": "",
@@ -111,6 +113,8 @@ test.each([
   ["src/spill/new.ts", "is due: src/spill/new.ts"],
   ["src/launcher/pinned-bun.ts", "is due: src/launcher/pinned-bun.ts"],
   ["test/bulk/helper.ts", "is due: test/bulk/helper.ts"],
+  ["bench/cluster.ts", "is due: bench/cluster.ts"],
+  ["pages/named.md", "is due: pages/named.md"],
   ["src/spill/DESIGN.md", "is not due"],
   ["src/lock/lock.ts", "is not due"],
   ["test/kit/wait.ts", "is not due"],

@@ -9,33 +9,63 @@ export function inSource(folders: string): string[] {
 
 export const TRANSPORTS = [
   ...inSource("client/transport"),
+  "src/portable/block-meter.ts",
   "clients/go/{call,connectionpool,dispatcher,duplicate,endpoint,feed,proxy,retrier,silence}*.go",
+  "clients/go/{batch,blockmeter,nodetimeout,sharing}.go",
   `${PYTHON}/{_batches,_transport}/**`,
 ];
 export const CLAIMS = [
   ...inSource("client/claims client/lease lease lock semaphore"),
-  "clients/go/{acquire,claim,ephemeral,grant,lock,renew,semaphore}*.go",
+  "src/portable/{ephemeral-lock,held-claim,held-task,locked-tasks,renewal-meter,with-claim}.ts",
+  "clients/go/{acquire,claim,ephemeral,grant,held,lock,renew,semaphore,whilelocked}*.go",
   `${PYTHON}/_claims/**`,
+  `${PYTHON}/_ephemeral_lock.py`,
+];
+export const WATCHES = [
+  ...inSource("client/items http/feed keys/watch topics"),
+  "src/client/cluster/client-{topics,watches}.ts",
+  "src/portable/mirror*.ts",
+  "clients/go/{addressfeeds,feed,freshness,mirror,publisher,topics,unread,watch}*.go",
+  `${PYTHON}/_watches/**`,
+  `${PYTHON}/_topics.py`,
+];
+/** The clients' `update` of a key. */
+export const KEY_UPDATES = [
+  "src/portable/{key-updater,update-pacer}.ts",
+  "clients/go/update*.go",
+  `${PYTHON}/_update*.py`,
+];
+/** The helpers for users' tests. */
+export const TEST_HELPERS = [
+  ...inSource("http/test-node testing"),
+  "src/cli/commands/test-node.ts",
+  "clients/go/hedgerowtest/**",
+  `${PYTHON}/{testing,_pytest_plugin}.py`,
 ];
 export const ATTACHMENTS = [
-  ...inSource("attach client/attach owners"),
-  "clients/go/{attach,handler,owners}*.go",
+  ...inSource("attach client/attach node/handlers owners"),
+  "src/portable/{abandoned-handlers,handler-*,owned-observers}.ts",
+  "clients/go/{attach,handler,keyturns,owners,resultsender,roles,task}*.go",
   `${PYTHON}/_attach/**`,
 ];
 export const ACTORS = [
   ...inSource("portable states store/postgres/inbox workers"),
-  "clients/go/{actor,alarm,keystate,queuedcall,state,step,worker}*.go",
+  "src/{api,node}/{actor-*,actors,key-states,step-runner}.ts",
+  "clients/go/{actor,alarm,keystate,method,queuedcall,state,step,worker}*.go",
+  "clients/go/internal/statejson/**",
   `${PYTHON}/{_actors,_states}/**`,
 ];
 export const SCHEDULES = [
   ...inSource("client/schedules schedules"),
+  "src/portable/call-job.ts",
   "clients/go/{job,run,schedule}*.go",
-  `${PYTHON}/_schedule*.py`,
+  `${PYTHON}/{_job,_schedule*}.py`,
   `${PYTHON}/_shared_runs/**`,
 ];
 export const BULK = [
-  ...inSource("client/spill client/streams messaging spill"),
-  "clients/go/{spill*,*stream*,recordsender}.go",
+  ...inSource("client/items client/spill client/streams messaging spill"),
+  "src/{api,node}/*spill*.ts",
+  "clients/go/{spill*,*stream*,bytebatch,recordsender}.go",
   `${PYTHON}/{_messages,_spill}/**`,
 ];
 /** The start, the readiness and the stop of a node. */
@@ -43,11 +73,11 @@ export const NODE_LIFE = [
   ...inSource("cli/serve"),
   "src/node/{follow-memory-limit,readiness,start,stop-sequence,wait-for-store}.ts",
 ];
-export const MANIFESTS = [...inSource("cli/k8s"), "deploy/**", "Dockerfile"];
+export const MANIFESTS = [...inSource("cli/k8s"), "deploy/**", "Dockerfile", ".dockerignore"];
 export const PACKAGES = [
   "package.json",
   "clients/node/package.json",
   "bun.lock",
-  "clients/go/go.mod",
+  "clients/go/go.{mod,sum}",
   "clients/python/pyproject.toml",
 ];

@@ -6,12 +6,15 @@ import {
   BULK,
   CLAIMS,
   inSource,
+  KEY_UPDATES,
   MANIFESTS,
   NODE_LIFE,
   PACKAGES,
   PYTHON,
   SCHEDULES,
+  TEST_HELPERS,
   TRANSPORTS,
+  WATCHES,
 } from "./code-areas.ts";
 import { inFolder } from "./in-folder.ts";
 import { CLIENT_NEEDS, CLUSTER_NEEDS, POD_NEEDS } from "./needs.ts";
@@ -127,6 +130,9 @@ const SCHEDULES_BEHIND_NGINX = "test/interop/schedules-behind-nginx.test.ts";
 const LOCKS_BEHIND_NGINX = "test/interop/locks-behind-nginx.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
+/** A helper of the kit that no test of CI uses. */
+const CPU_LIMIT = "test/kit/cpu-limit.ts";
+
 /** Files of the timed parts with untimed tests that CI lacks, or runs on only one store. */
 const PARTLY_TIMED = [
   ...inFolder("process", "locks", "semaphore", "watch", "serve", "dev-terminal"),
@@ -181,7 +187,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   LARGE_CLUSTERS,
 ].flat();
 
-/** What each release must pass beyond CI, within an hour. These parts depend on all code. */
+/** The parts that each release must pass beyond CI, within an hour. They depend on all code. */
 const GATE: Readonly<Record<string, Part>> = {
   simulations: {
     files: [
@@ -268,7 +274,7 @@ const GATE: Readonly<Record<string, Part>> = {
   },
 };
 
-/** Each of these is due when something has changed that it depends on. */
+/** The parts that run only when they are due. */
 const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn">>>> = {
   clients: {
     files: inFolder(
@@ -280,7 +286,14 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       "refused-connections",
       "topic-rollout",
     ),
-    dependsOn: [TRANSPORTS, CLAIMS, inSource("http keys topics")].flat(),
+    dependsOn: [
+      TRANSPORTS,
+      CLAIMS,
+      WATCHES,
+      KEY_UPDATES,
+      TEST_HELPERS,
+      inSource("http keys store/postgres/connection"),
+    ].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "haproxy"],
     isLong: true,
@@ -313,14 +326,14 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       DELETED_ACTORS,
       ...SHARED_NODES,
     ],
-    dependsOn: [ACTORS, ATTACHMENTS].flat(),
+    dependsOn: [ACTORS, ATTACHMENTS, inSource("keys store/postgres/keys")].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
     isLong: true,
   },
   "starved-jobs": {
     files: [STARVED_JOBS],
-    dependsOn: SCHEDULES,
+    dependsOn: [...SCHEDULES, CPU_LIMIT],
     lanes: 1,
     needs: CLIENT_NEEDS,
   },
@@ -346,8 +359,11 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     ],
     withoutTimedTests: PARTLY_TIMED,
     dependsOn: [
-      inSource("claim-admin http/dashboard keys/watch lock observe router semaphore spill"),
+      inSource("claim-admin cli/dev cli/doctor http/dashboard http/memory keys/watch lock"),
+      inSource("observe owners router semaphore spill"),
+      "src/node/metrics.ts",
       "deploy/monitoring/**",
+      "examples/{documents,tic-tac-toe}/**",
     ].flat(),
     lanes: 4,
     needs: [...CLUSTER_NEEDS, "chromium", "python-client"],
@@ -364,7 +380,12 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       ...inFolder("unit/store/postgres", "faults", "inbox-admin", "migration", "table-order"),
     ],
     withoutTimedTests: SPANNER,
-    dependsOn: [inSource("store"), "bun.lock"].flat(),
+    dependsOn: [
+      inSource("hedge-peers store"),
+      "src/cli/commands/backup.ts",
+      "test/kit/spanner/**",
+      "bun.lock",
+    ].flat(),
     // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "faketime"],
@@ -393,7 +414,10 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     ),
     dependsOn: [
       TRANSPORTS,
-      inSource("keys peers rpc schedules states store"),
+      inSource("keys lock members messaging peers rpc schedules spill states store topics"),
+      "src/**/older-*.ts",
+      "clients/go/older.go",
+      `${PYTHON}/_older.py`,
       "proto/**",
       "lib/**",
     ].flat(),
@@ -403,7 +427,8 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   },
   kubernetes: {
     files: KUBERNETES,
-    dependsOn: MANIFESTS,
+    // kube-apiserver.test.ts finds the command of the Django guide by a search of all pages.
+    dependsOn: [...MANIFESTS, "examples/deploy/**", "docs/guide/django.md"],
     lanes: 2,
     needs: [
       ...POD_NEEDS,
@@ -421,7 +446,12 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     files: [PODS],
     except: [WORKERS_IN_PODS],
     wholeFiles: ALL_FILES,
-    dependsOn: [MANIFESTS, NODE_LIFE].flat(),
+    dependsOn: [
+      MANIFESTS,
+      NODE_LIFE,
+      inSource("sidecar"),
+      "examples/{deploy,documents,sidecar,tic-tac-toe}/**",
+    ].flat(),
     lanes: 1,
     needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
     isTimed: true,
@@ -429,9 +459,11 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   frameworks: {
     files: FRAMEWORKS,
     dependsOn: [
-      inSource("socket-io testing"),
+      TEST_HELPERS,
+      inSource("cli/transfer socket-io store/postgres/inbox"),
+      "examples/{django,frameworks,subscriptions}/**",
       `${PYTHON}/{django,_channel_layer,_runtime}/**`,
-      `${PYTHON}/{channels,testing,_pytest_plugin,_close_on_signal}.py`,
+      `${PYTHON}/{channels,_close_on_signal}.py`,
     ].flat(),
     lanes: 2,
     needs: ["redis", "python-client", "newest-python", ...CLUSTER_NEEDS],
@@ -446,7 +478,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       PACKAGES,
       inSource("launcher"),
       "scripts/{release,api-reference}/**",
-      "scripts/{api-reference,build,compile,generate-package,release}.ts",
+      "scripts/{api-reference,build,client-copy,compile,generate-package,release}.ts",
       "build.ts",
     ].flat(),
     lanes: 1,
@@ -472,7 +504,14 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       CLIENT_INSTALLERS,
       "test/unit/client/slow/node-http.test.ts",
     ],
-    dependsOn: [PACKAGES, TRANSPORTS, inSource("runtime"), `${PYTHON}/_runtime/**`].flat(),
+    dependsOn: [
+      PACKAGES,
+      TRANSPORTS,
+      inSource("client/attach runtime testing"),
+      "src/client/*.ts",
+      "scripts/generate-package.ts",
+      `${PYTHON}/_runtime/**`,
+    ].flat(),
     lanes: 1,
     needs: [
       "node20",
@@ -494,7 +533,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   scale: {
     files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: inSource("members owners peers workers store/postgres/connection"),
+    dependsOn: [...inSource("members owners peers workers store/postgres/connection"), CPU_LIMIT],
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "haproxy"],
     isLong: true,
@@ -512,7 +551,12 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       ),
     ],
     wholeFiles: FAILOVER_TIMES,
-    dependsOn: inSource("claim-admin keys/watch leader lease lock members owners semaphore"),
+    dependsOn: [
+      NODE_LIFE,
+      inSource(
+        "claim-admin cli/drill http/access keys/watch leader lease lock members owners semaphore",
+      ),
+    ].flat(),
     lanes: 1,
     needs: CLUSTER_NEEDS,
     isTimed: true,
@@ -529,7 +573,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       PLATFORM_ROLLOUT,
     ],
     wholeFiles: [...ATTACH_TIMES, FAILING_ALARMS, PLATFORM_ROLLOUT],
-    dependsOn: [TRANSPORTS, CLAIMS, ATTACHMENTS, ACTORS].flat(),
+    dependsOn: [TRANSPORTS, CLAIMS, WATCHES, KEY_UPDATES, ATTACHMENTS, ACTORS].flat(),
     lanes: 1,
     needs: [...CLIENT_NEEDS, "haproxy"],
     isTimed: true,
@@ -559,6 +603,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     dependsOn: [
       NODE_LIFE,
       inSource("cli/dev cli/doctor store/spanner store/postgres/connection"),
+      "src/{main,process}.ts",
     ].flat(),
     lanes: 1,
     needs: CLUSTER_NEEDS,
@@ -571,7 +616,10 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     wholeFiles: ALL_FILES,
     dependsOn: [
       TRANSPORTS,
-      inSource("concurrency http messaging peers router runtime"),
+      CLAIMS,
+      WATCHES,
+      BULK,
+      inSource("concurrency http peers router runtime"),
       "bun.lock",
     ].flat(),
     lanes: 1,
@@ -582,7 +630,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   loads: {
     files: [...LONG_LOADS, "test/interop/bulk-neighbors.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: [BULK, inSource("cli/transfer keys states")].flat(),
+    dependsOn: [BULK, WATCHES, inSource("cli/transfer keys states store/postgres/keys")].flat(),
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,

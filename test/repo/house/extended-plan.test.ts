@@ -2,7 +2,13 @@
 import { expect, test } from "bun:test";
 import { root } from "../../../scripts/bun.ts";
 import { PINNED_BUN } from "../../../scripts/runner/part-inputs.ts";
-import { allTestFiles, filesOf, type Part, selectionOf } from "../../../scripts/runner/part.ts";
+import {
+  allTestFiles,
+  filesOf,
+  matchesAny,
+  type Part,
+  selectionOf,
+} from "../../../scripts/runner/part.ts";
 import { CI_PARTS, quickFiles } from "../../plan/ci.ts";
 import { EXTENDED_PARTS } from "../../plan/extended.ts";
 
@@ -28,8 +34,17 @@ test("control: a file that is only in a timed part is found", () => {
   expect(filesWithLostTests([{ files, lanes: 1, needs: [], isTimed: true }])).toEqual(files);
 });
 
+const patterns = Object.values(EXTENDED_PARTS).flatMap(({ dependsOn = [] }) => dependsOn);
+
 test("each pattern that makes a part due matches a file", () => {
-  const patterns = Object.values(EXTENDED_PARTS).flatMap(({ dependsOn = [] }) => dependsOn);
   const matchesNone = (pattern: string) => new Bun.Glob(pattern).scanSync(root).next().done;
   expect([...new Set([PINNED_BUN, ...patterns])].filter(matchesNone)).toEqual([]);
+});
+
+test("each folder of src makes a part due, unless CI and the gate have all its tests", () => {
+  const foldersOf = (files: string[]) => new Set(files.map((file) => file.split("/")[1]));
+  const files = [...new Bun.Glob("src/*/**/*.ts").scanSync(root)];
+  const covered = foldersOf(files.filter((file) => matchesAny(patterns, file)));
+  const others = [...foldersOf(files).difference(covered)].sort();
+  expect(others, "add the folder to a part's dependsOn").toEqual(["gen", "hashing", "tls"]);
 });

@@ -265,7 +265,7 @@ const GATE: Readonly<Record<string, Part>> = {
     needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
     isTimed: true,
   },
-  rollout: {
+  "worker-pods": {
     files: [WORKERS_IN_PODS],
     wholeFiles: ALL_FILES,
     lanes: 1,

@@ -11,6 +11,7 @@ import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
 import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
+  type StuckObserver,
 } from "../portable/abandoned-handlers.ts";
 import { RelayError } from "./relay-error.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";
@@ -32,11 +33,9 @@ export interface Message {
 }
 
 /** A resource that a handler holds until it has ended, even if its sender has left before. */
-export interface HandlerGuard {
+export interface HandlerGuard extends StuckObserver {
   /** Called once: when the handler has ended, or if it never starts. */
   release(): void;
-  /** Called when the handler continues long after its sender has left. */
-  markStuck(): void;
 }
 
 interface HandlerRunnerOptions extends AbandonedHandlersOptions, Pick<LeaderAccess, "self"> {
@@ -139,7 +138,7 @@ export class HandlerRunner {
   async #abandon(work: Promise<unknown>, message: Message, guard?: HandlerGuard): Promise<void> {
     const { id, from, key } = message;
     const fields = { handler: this.options.option, ...(key !== undefined && { key }), id, from };
-    await this.#abandoned.track(work, fields, guard?.markStuck);
+    await this.#abandoned.track(work, fields, guard);
     guard?.release();
   }
 

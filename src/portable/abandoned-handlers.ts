@@ -16,6 +16,13 @@ export interface AbandonedHandlersOptions {
   readonly shutdown: AbortSignal;
 }
 
+export interface StuckObserver {
+  /** Called when the handler continues long after its signal has aborted. */
+  readonly markStuck: () => void;
+  /** Whether the work only waits out the grant of a worker that is out of reach. It then ends by itself, and is not stuck. */
+  readonly awaitsLostWorker?: (() => boolean) | undefined;
+}
+
 /**
  * The application's handlers and tasks that still run although their signal has aborted. Nothing can end them, so the
  * node counts them against its limits, and names the stuck ones in the log.
@@ -34,7 +41,7 @@ export class AbandonedHandlers {
   }
 
   /** Counts a handler until `work` settles, and resolves then. `fields` name the handler in the log. */
-  async track(work: Promise<unknown>, fields: LogFields, onStuck?: () => void): Promise<void> {
+  async track(work: Promise<unknown>, fields: LogFields, observer?: StuckObserver): Promise<void> {
     const { runtime, shutdown } = this.options;
     const ended = work.catch(() => {}); // no caller reads the outcome any more
     this.#count++;
@@ -42,9 +49,9 @@ export class AbandonedHandlers {
     try {
       await grace.race(ended);
     } catch {
-      if (!shutdown.aborted) {
+      if (!shutdown.aborted && observer?.awaitsLostWorker?.() !== true) {
         this.#warn(fields);
-        onStuck?.();
+        observer?.markStuck();
       }
       this.#stuck++;
       await ended;

@@ -128,7 +128,7 @@ export class AttemptRunner {
       if (end.kind === "lost" && outages.haveInterrupted(key, runtime.clock.now() - startedAt))
         end = { kind: "uncounted", error: keyMovedError(key) };
       if (!operation.signal.aborted) return { end };
-      const ended = this.#abandoned.track(work, { handler, key }, turn.markStuck);
+      const ended = this.#abandoned.track(work, { handler, key }, turn);
       return { end, wasRefused: ended.then(() => work).then(() => false, isUncalled) };
     } finally {
       unfollow();

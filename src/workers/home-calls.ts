@@ -1,4 +1,4 @@
-import type { RunningAttempt } from "../api/step-runner.ts";
+import type { StepRequest } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { RunStepEnd, WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
@@ -32,6 +32,9 @@ interface HomeCallsOptions {
   readonly home: WorkerHome;
 }
 
+/** The parts of a step that must learn of a wait for a lost worker. */
+type WaitingStep = Pick<StepRequest, "attempt" | "onWorkerLost">;
+
 /** A step at another node. */
 interface SentStep {
   readonly home: string;
@@ -54,20 +57,21 @@ export class HomeCalls {
     home: string,
     call: StepCall,
     signal: AbortSignal,
-    attempt?: RunningAttempt,
+    waiting: WaitingStep,
   ): Promise<StepResult | null> {
     const { self } = this.options;
     const result =
       home === self
         ? await this.options.home.run(call, signal)
-        : await this.#runRemote(home, call, signal, attempt);
-    if (result?.mayRunMs) await this.awaitGrantEnd(result.mayRunMs, attempt);
+        : await this.#runRemote(home, call, signal, waiting);
+    if (result?.mayRunMs) await this.awaitGrantEnd(result.mayRunMs, waiting);
     return result;
   }
 
   /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
-  awaitGrantEnd(mayRunMs: number, attempt: RunningAttempt | undefined): Promise<void> {
+  awaitGrantEnd(mayRunMs: number, { attempt, onWorkerLost }: WaitingStep): Promise<void> {
     attempt?.restartTimeout(mayRunMs);
+    onWorkerLost?.(mayRunMs);
     return sleep(this.options.clock, mayRunMs);
   }
 
@@ -101,7 +105,7 @@ export class HomeCalls {
     home: string,
     request: StepCall,
     signal: AbortSignal,
-    attempt: RunningAttempt | undefined,
+    waiting: WaitingStep,
   ): Promise<StepResult | null> {
     const { peers, clock, leaseMs, directory } = this.options;
     const node = directory.reached(home);
@@ -123,7 +127,7 @@ export class HomeCalls {
         void this.cancel(step);
         await this.awaitGrantEnd(
           Math.max(0, node.respondedAt + LOST_HOME_LEASES * leaseMs - clock.now()),
-          attempt,
+          waiting,
         );
       }
       return { end: RunStepEnd.INTERRUPTED };

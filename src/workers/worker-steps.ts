@@ -128,7 +128,7 @@ export class WorkerSteps implements StepRunner {
 
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
     const call = this.#callOf(step, worker.id, slotWaitMs);
-    const result = await homes.run(home, call, signal, request.attempt);
+    const result = await homes.run(home, call, signal, request);
     const isBusy = result?.end === RunStepEnd.BUSY;
     if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
       return stepOutcomeOf(result, request, context, handlers);

@@ -225,6 +225,15 @@ test("if a home is killed, its worker attaches to another node, and the message 
   expect(story.worker.home).not.toBe(story.home);
 });
 
+test("while an owner waits for the lease of a killed home, the key's next message waits, and no handler is blamed", () => {
+  const story = new HomeStory({ leaseMs: 10_000 });
+  const first = story.begin(untilAborted, 200);
+  story.cluster.crash(story.home);
+  expect(story.outcome(first).error?.code).toBe("timeout");
+  expect(story.value(story.call())).toBe("1");
+  expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
+});
+
 test("if the node that passes on a worker's stream is killed, the step runs once, and the worker keeps its home", () => {
   const story = new HomeStory();
   story.worker.route.via = story.owner;

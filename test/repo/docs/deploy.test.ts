@@ -160,9 +160,9 @@ describeInPods("the deploy guide", (scenario) => {
       );
 
       await deployNodes(namespace, KUSTOMIZATION.replace("../postgres", "../workers"));
-      await admitService(namespace, "billing", "subscriptions/");
       await namespace.shell(blockWith(PAGE, "HEDGEROW_INBOX"));
       await namespace.untilRolledOut();
+      await admitService(namespace, "billing", "subscriptions/");
       const deploy = blockWith(PAGE, "deployment/billing", { "examples/": `${ROOT}/examples/` });
       expect(await namespace.shell(deploy)).toContain("subscriptions/");
 

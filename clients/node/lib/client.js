@@ -14461,7 +14461,7 @@ class AbandonedHandlers {
   get count() {
     return this.#count;
   }
-  async track(work, fields, onStuck) {
+  async track(work, fields, observer) {
     let __stack = [];
     try {
       const { runtime, shutdown } = this.options;
@@ -14471,9 +14471,9 @@ class AbandonedHandlers {
       try {
         await grace.race(ended);
       } catch {
-        if (!shutdown.aborted) {
+        if (!shutdown.aborted && observer?.awaitsLostWorker?.() !== true) {
           this.#warn(fields);
-          onStuck?.();
+          observer?.markStuck();
         }
         this.#stuck++;
         await ended;

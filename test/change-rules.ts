@@ -274,6 +274,7 @@ export const CHANGE_RULES: readonly ChangeRule[] = [
       "values/*",
     ],
   },
+  { paths: ["clients/python/src/hedgerow/django/**"], tests: ["repo/docs/django/*"] },
   // The schedules of each client.
   {
     paths: [

@@ -34,7 +34,19 @@ class Bell:
 from hedgerow.django import while_locked
 @while_locked("mailer")
 def send_mail(held: hedgerow.Held) -> None:
-    print("the mailer has", Order.objects.count(), "order")
+    print(f"the mailer has {Order.objects.count()} order")  # one write, which no other thread can split
+`;
+
+const QUERYING_ACTOR = `
+import dataclasses
+from django.db import connection
+@hedgerow.actor("queries/")
+@dataclasses.dataclass
+class Query:
+    @hedgerow.method
+    def backend(self, step: hedgerow.Step) -> int:
+        connection.ensure_connection()
+        return connection.connection.info.backend_pid
 `;
 
 const SLOW_ACTOR = `
@@ -45,7 +57,7 @@ class Slow:
     is_done: bool = False
     @hedgerow.method
     def work(self, step: hedgerow.Step, seconds: int) -> None:
-        print("working for", seconds)
+        print(f"working for {seconds}")
         time.sleep(seconds)
         self.is_done = True
     @hedgerow.method
@@ -89,6 +101,23 @@ shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`,
   expect(await dev.ended()).toBe(0); // the node has the same stderr, so it has ended too
   expect(dev.stderr).toEndWith("SyntaxError: invalid syntax\n");
 });
+
+shopTest(
+  `${PAGE}, "mysite": a handler gets no connection that is older than CONN_MAX_AGE`,
+  async (shop) => {
+    await shop.append("mysite/settings.py", '\nDATABASES["default"]["CONN_MAX_AGE"] = 1\n');
+    await shop.append("shop/jobs.py", QUERYING_ACTOR);
+    await shop.migrate(5);
+    const dev = shop.start(commandOf("develop"));
+    await untilPrinted(dev, "The worker runs");
+    const calls = `import time; from hedgerow.django import *; from shop.jobs import Query
+first = get_actor(Query, 1).call(Query.backend)
+time.sleep(1.2)
+print("is new:", get_actor(Query, 1).call(Query.backend) != first)`;
+    expect(await shop.shell(calls)).toContain("is new: True");
+    expect(await stop(dev)).toBe(0);
+  },
+);
 
 shopTest(`${PAGE}, "mysite": on SQLite dev runs, and a queued call names the fix`, async (shop) => {
   await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");

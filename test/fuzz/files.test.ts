@@ -98,6 +98,10 @@ test("TLS files for clients and for nodes are accepted, or rejected without show
   const { cert, key } = own.member("a");
   const { cert: ca } = own.authority;
   const otherKey = new TestCluster().member("b").key;
+  const secrets = [
+    "PRIVATE KEY",
+    ...`${key}${otherKey}`.split("\n").filter((line) => line.length > 20),
+  ];
   const outcomes = await rounds(150, async (prng) => {
     const files = {
       cert: write("tls.crt", prng.pick([cert, `${cert}${ca}`, key]), prng),
@@ -105,10 +109,10 @@ test("TLS files for clients and for nodes are accepted, or rejected without show
     };
     const forNodes = { ...files, ca: write("ca.crt", prng.pick([ca, ca, key]), prng) };
     return {
-      forClients: await isAccepted("--client-tls-", ["PRIVATE"], () =>
+      forClients: await isAccepted("--client-tls-", secrets, () =>
         readClientTls(files, runtime.clock),
       ),
-      forNodes: await isAccepted("--tls-", ["PRIVATE"], async () => {
+      forNodes: await isAccepted("--tls-", secrets, async () => {
         const credentials = await openFileCredentials({ ...shared, files: forNodes });
         credentials.close();
         expect(credentials.current()?.ca.length).toBeGreaterThan(0);

@@ -20,7 +20,7 @@ test("whatever a schedule's rows contain, the job runs again, and list and histo
     const key = prng.pick(KEYS);
     const stored = story.value(log.get(key))[0]?.value ?? "[]";
     const value = prng.chance(0.2) ? randomJson(prng) : mutateJson(prng, stored);
-    story.value(log.put(key, value.toWellFormed().slice(0, 10_000), { noAppend: true }));
+    story.value(log.put(key, value.slice(0, 10_000).toWellFormed(), { noAppend: true }));
     story.value(schedules.admin.list());
     story.pass(MINUTE_MS);
     expect(story.calls.length).toBeGreaterThan(1);

@@ -16,7 +16,7 @@ export const FAILED_SEEDS = {
   postgresAsynchronous: [354868935, 354868939],
   postgresSynchronous: [],
   schedulePauses: [],
-  scheduleRepetitions: [],
+  scheduleRepetitions: [1640710143],
   schedules: [310148378],
   spill: [],
   ledgerOperators: [],

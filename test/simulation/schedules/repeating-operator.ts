@@ -56,7 +56,8 @@ export class RepeatingOperator {
       call.result = await core.schedules.admin.repeat(this.name, call.time);
     } catch (error) {
       if (!(error instanceof HedgerowError)) throw error;
-      if (!isOutcomeUnknown(error)) call.result = "refused";
+      // A node that stops during the call may have stored the request, which another node then runs.
+      if (!isOutcomeUnknown(error) && error.code !== "stopped") call.result = "refused";
     }
   }
 }

@@ -28,7 +28,7 @@ export const FAILED_SEEDS = {
   topics: [],
   workerLedgers: [],
   workerRollouts: [87],
-  workerSteps: [],
+  workerSteps: [1640710248],
   workerTroubles: [],
 } satisfies Record<string, number[]>;
 

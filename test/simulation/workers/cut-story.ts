@@ -40,7 +40,7 @@ export class WorkerCutStory extends WorkerStory {
   readonly sender: SimulatedNode;
   readonly worker: SimulatedWorker;
   readonly key: string;
-  readonly overlaps = new OverlapChecker(this.cluster);
+  readonly overlaps = new OverlapChecker(this.cluster.scheduler);
   /** `attempt` of each call of the alarm's handler. */
   readonly attempts: number[] = [];
   /** "replied" or the error's code; null while the message has no result. */

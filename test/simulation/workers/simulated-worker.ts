@@ -26,8 +26,6 @@ export class SimulatedWorker {
   readonly errors: string[] = [];
   readonly warnings: string[] = [];
   #isClosing = false;
-  /** The node at which the worker has last asked for its stream. */
-  #streamNode: SimulatedNode | undefined;
 
   constructor(
     private readonly cluster: SimulatedCluster,
@@ -39,12 +37,7 @@ export class SimulatedWorker {
     const prng = cluster.prng.fork();
     const drift = cluster.options.drift ? prng.pick([-MAX_DRIFT, 0, MAX_DRIFT]) : 0;
     this.machine = new Machine(cluster.scheduler, 1 + drift);
-    const connect = (call: string) => {
-      const endpoint = balancer.connect(call === "Attach" ? route.home : route.via);
-      if (call === "WatchAttachment")
-        this.#streamNode = cluster.nodes.find(({ core }) => core === endpoint.core);
-      return endpoint;
-    };
+    const connect = (call: string) => balancer.connect(call === "Attach" ? route.home : route.via);
     this.link = new NodeLink(cluster, connect, this, prng.fork());
     this.member = new AttachedMember({
       runtime: { clock: this.machine, random: prng.fork() },
@@ -70,12 +63,6 @@ export class SimulatedWorker {
   get home(): SimulatedNode | undefined {
     const address = nodeOfAttachment(this.member.attachmentId ?? "");
     return this.cluster.nodes.find((node) => node.address === address);
-  }
-
-  /** Whether the worker's stream passes a link between nodes that is cut, so that no cancellation can reach it. */
-  get isStreamCut(): boolean {
-    const [home, via] = [this.home?.address, this.#streamNode?.address];
-    return home !== undefined && via !== undefined && this.cluster.network.isCut(home, via);
   }
 
   /** Ends the process. Its kernel closes the stream. */

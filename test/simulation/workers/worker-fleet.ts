@@ -18,7 +18,7 @@ export class WorkerFleet {
     public stepsOf: (worker: SimulatedWorker) => KeyStateRunner,
   ) {
     this.balancer = new Balancer(cluster);
-    this.overlaps = new OverlapChecker(cluster);
+    this.overlaps = new OverlapChecker(cluster.scheduler);
     restartFailedNodes(cluster);
   }
 

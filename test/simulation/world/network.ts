@@ -80,10 +80,6 @@ export class Network {
     this.#cut.add(`${from}>${to}`);
   }
 
-  isCut(from: Address, to: Address): boolean {
-    return this.#cut.has(`${from}>${to}`);
-  }
-
   healAll(): void {
     this.#cut.clear();
     Object.assign(this.faults, { minDelayMs: 0.1, maxDelayMs: 2, loss: 0, duplication: 0 });

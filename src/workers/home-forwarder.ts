@@ -73,12 +73,12 @@ export class HomeForwarder {
     signal: AbortSignal,
     scope: WorkerScope | undefined,
   ): AsyncGenerator<OutboxResponse> {
-    const { peers, leaseMs } = this.options;
+    const { peers, leaseMs, self: node } = this.options;
     if (!this.#mayReach(home)) throw unreachedError(home);
     try {
       const options = { signal, timeoutMs: leaseMs / 2 };
       yield* decodeResponses(
-        await peers.stream(home, WORKER_STREAM, { watch, scope }, [], options),
+        await peers.stream(home, WORKER_STREAM, { watch, scope, node }, [], options),
       );
     } catch (error) {
       if (!signal.aborted) throw this.#errorOf(home, error);

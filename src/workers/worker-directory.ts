@@ -30,13 +30,14 @@ interface ListVersion {
 export interface ReachedNode {
   /** When its last response arrived. */
   readonly respondedAt: number;
+  /** When this node sent the newest request that has had a response. */
+  readonly askedAt: number;
   /** Aborts when it has been silent for too long, or another process has replaced it. */
   readonly lost: AbortSignal;
 }
 
 interface Listing extends ReachedNode {
   respondedAt: number;
-  /** When this node sent the newest request that has had a response. */
   askedAt: number;
   version: ListVersion;
   groups: readonly WorkerGroup[];

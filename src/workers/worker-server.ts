@@ -3,16 +3,15 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { AttachNode } from "../attach/attach-node.ts";
 import { type AttachMode, AttachServer } from "../attach/attach-server.ts";
 import type { Attachment } from "../attach/attachment.ts";
-import { MIN_CLOCK_RATE } from "../attach/grant-ledger.ts";
 import type { OutboxResponse } from "../attach/outbox.ts";
-import { usageError } from "../errors.ts";
+import { HedgerowError, usageError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
+import { type ForwardWorkerStream, WorkerService } from "../gen/hedgerow/v1/workers_pb.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import type { Family } from "../observe/families.ts";
 import { withoutForeignParts } from "../rpc/foreign-parts.ts";
 import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../rpc/port.ts";
-import { onAbort } from "../runtime/abort.ts";
+import { anySignal, onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
@@ -21,7 +20,7 @@ import { OwnerLimits } from "./owner-limits.ts";
 import { sidecarWorkError } from "./older-clients.ts";
 import { SlowStart } from "./slow-start.ts";
 import type { Worker } from "./worker.ts";
-import { WorkerDirectory } from "./worker-directory.ts";
+import { type ReachedNode, WorkerDirectory } from "./worker-directory.ts";
 import { checkWorkerHandlers } from "./worker-group.ts";
 import { WorkerHome } from "./worker-home.ts";
 import { workerMetrics } from "./worker-metrics.ts";
@@ -104,10 +103,7 @@ export class WorkerServer extends AttachServer {
       }),
     ];
     this.streamRoutes = [
-      serveStream(WORKER_STREAM, ({ watch, scope }, _, { signal }) => {
-        if (watch === undefined) throw usageError("a worker's stream has no request: give one");
-        return encodeResponses(this.#watchHere(watch, signal, scope));
-      }),
+      serveStream(WORKER_STREAM, (opening, _, { signal }) => this.#watchForwarded(opening, signal)),
     ];
   }
 
@@ -152,7 +148,7 @@ export class WorkerServer extends AttachServer {
     // This node may own the key of a running step, so no grant outlasts its session. Without a session it owns no key,
     // as late in a stop, and the steps of other owners must go on.
     const sessionHeldForMs = this.node.owners.shardHolder.sessionHeldForMs || Infinity;
-    const forMs = Math.floor(Math.min(MIN_CLOCK_RATE * attachment.leaseMs, sessionHeldForMs));
+    const forMs = Math.floor(Math.min(worker.maxGrantMs, sessionHeldForMs));
     const shardTokens = worker.renew(request, forMs);
     if (worker.takesSteps !== takesSteps) this.directory.publishSoon();
     const minMs = Math.min(MIN_RENEW_AFTER_MS, attachment.leaseMs / 10);
@@ -176,7 +172,7 @@ export class WorkerServer extends AttachServer {
     scope?: WorkerScope,
   ): AsyncIterable<OutboxResponse> {
     const home = this.forwarder.homeOf(request.attachment);
-    if (home === null) return this.#watchHere(request, signal, scope);
+    if (home === null) return this.#watchHere(request, signal, scope, null);
     return this.forwarder.watch(home, request, signal, scope);
   }
 
@@ -219,13 +215,32 @@ export class WorkerServer extends AttachServer {
     this.directory.publishSoon();
   }
 
+  /** The stream also ends when the node that passes it on is out of reach, so the worker opens another. */
+  async *#watchForwarded(
+    { watch, scope, node }: ForwardWorkerStream,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
+    if (watch === undefined) throw usageError("a worker's stream has no request: give one");
+    const streamNode = this.directory.reached(node);
+    if (streamNode === undefined) throw unreachedStreamNodeError(node);
+    const joint = anySignal(signal, streamNode.lost);
+    try {
+      yield* encodeResponses(this.#watchHere(watch, joint.signal, scope, streamNode));
+    } finally {
+      joint.leave();
+    }
+  }
+
   #watchHere(
     request: wire.WatchAttachmentRequest,
     signal: AbortSignal,
     scope: WorkerScope | undefined,
+    streamNode: ReachedNode | null,
   ): AsyncIterable<OutboxResponse> {
     this.checkScope(request.attachment, scope);
     const responses = super.watch(request, signal);
+    const worker = this.home.workerOf(this.attachments.get(request.attachment)) as Worker;
+    worker.streamNode = streamNode;
     this.directory.publishSoon();
     onAbort(signal, () => this.directory.publishSoon());
     return responses;
@@ -242,4 +257,9 @@ export class WorkerServer extends AttachServer {
     }
     this.attachments.dismiss(attachment);
   }
+}
+
+function unreachedStreamNodeError(address: string): HedgerowError {
+  const problem = `the worker's node does not reach ${address}`;
+  return new HedgerowError("unavailable", `${problem}: try again, perhaps at another node`);
 }

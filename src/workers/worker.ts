@@ -1,5 +1,6 @@
 import type { Attachment } from "../attach/attachment.ts";
 import { stopsInOrder } from "../attach/crash-history.ts";
+import { MIN_CLOCK_RATE } from "../attach/grant-ledger.ts";
 import { failureText, type HandlerFailures } from "../attach/handler-failures.ts";
 import { CLOSING_MS, MAX_ABANDONED_BYTES } from "../attach/message-relay.ts";
 import type { DeliveryOutcome } from "../attach/outbox.ts";
@@ -9,6 +10,7 @@ import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
 import { withOnlyKeysOf } from "../owners/callers.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
+import type { ReachedNode } from "./worker-directory.ts";
 import { WorkerGrant } from "./worker-grant.ts";
 import { WorkerSlots } from "./worker-slots.ts";
 
@@ -46,11 +48,13 @@ export class Worker {
   readonly slots: WorkerSlots;
   /** "draining": the home stops, and gives it no new step. "withdrawn": its grant ends, too. */
   phase: "serving" | "draining" | "withdrawn" = "serving";
+  /** The node that passes on its newest stream; null if that stream has reached the home directly. */
+  streamNode: ReachedNode | null = null;
   /** The numbers of its steps without a result, and of the attempts among them. */
   readonly open = { steps: 0, attempts: 0 };
   /** The number of steps that had no result when the attachment ended; null while it is live. */
   #openAtEnd: number | null = null;
-  /** When the home last granted a short time, since it could not renew its session. */
+  /** When the home last granted a short time, since it could not renew its session, or did not reach `streamNode`. */
   #shortGrantAt = -Infinity;
   readonly #changed: ConditionVariable;
 
@@ -67,6 +71,16 @@ export class Worker {
     const { outbox, seemsDead } = this.attachment;
     const isServing = this.phase === "serving" && this.#openAtEnd === null;
     return isServing && outbox.hasStream && !seemsDead && this.grant.token !== null;
+  }
+
+  /**
+   * The longest grant that the worker may get now. No cancellation reaches it through a node that the home does not reach,
+   * so its lease counts from that node's last response.
+   */
+  get maxGrantMs(): number {
+    const now = this.options.clock.now();
+    const silentMs = now - (this.streamNode?.askedAt ?? now);
+    return MIN_CLOCK_RATE * (this.attachment.leaseMs - silentMs);
   }
 
   /** Applies a renewal. The home can grant up to `forMs` milliseconds. Returns the tokens of the response, by shard. */
@@ -161,7 +175,7 @@ export class Worker {
     return clock.now() - resumedAt() < AFTER_PAUSE_LEASES * this.attachment.leaseMs;
   }
 
-  /** Whether the expiry of the home's session explains the end of a grant. */
+  /** Whether the home's own trouble explains the end of a grant. */
   get #hasHadShortGrant(): boolean {
     return this.options.clock.now() - this.#shortGrantAt < this.attachment.leaseMs;
   }

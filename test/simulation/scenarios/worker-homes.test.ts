@@ -105,6 +105,14 @@ test.each([
   expect(signalLeadMs(fault)).toBeGreaterThan(0);
 });
 
+test("if a home is cut off from the owner and from the node that passes on the stream, but gets the renewals, the signal still comes first", () => {
+  const isolateHome = ({ cluster, home, sender, worker }: HomeStory) => {
+    Object.assign(worker.route, { via: home, stream: sender });
+    cluster.partition([home], true);
+  };
+  expect(signalLeadMs(isolateHome)).toBeGreaterThan(0);
+});
+
 test("control: if an owner does not wait for the lease of a lost home, the next step comes before the signal", () => {
   using _ = broken.skipLeaseOfLostHome();
   expect(signalLeadMs(pauseHome)).toBeLessThan(0);

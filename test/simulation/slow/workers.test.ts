@@ -107,7 +107,7 @@ test.each([
     "an owner waits for a lost response for ever",
     broken.awaitLostResponses,
     steps,
-    25,
+    685,
     /^left behind: steps/,
   ],
   [

@@ -13,6 +13,8 @@ export interface WorkerRoute {
   home?: SimulatedNode | undefined;
   /** Gets the other calls, and the stream. */
   via?: SimulatedNode | undefined;
+  /** Gets the stream in place of `via`. */
+  stream?: SimulatedNode | undefined;
 }
 
 export type StepsOfWorker = MemberSteps | ((worker: SimulatedWorker) => MemberSteps);
@@ -37,7 +39,10 @@ export class SimulatedWorker {
     const prng = cluster.prng.fork();
     const drift = cluster.options.drift ? prng.pick([-MAX_DRIFT, 0, MAX_DRIFT]) : 0;
     this.machine = new Machine(cluster.scheduler, 1 + drift);
-    const connect = (call: string) => balancer.connect(call === "Attach" ? route.home : route.via);
+    const connect = (call: string) => {
+      if (call === "Attach") return balancer.connect(route.home);
+      return balancer.connect(call === "WatchAttachment" ? (route.stream ?? route.via) : route.via);
+    };
     this.link = new NodeLink(cluster, connect, this, prng.fork());
     this.member = new AttachedMember({
       runtime: { clock: this.machine, random: prng.fork() },

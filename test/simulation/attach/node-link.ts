@@ -28,7 +28,7 @@ export interface LinkFaults {
 
 export const NO_LINK_FAULTS: LinkFaults = { minDelayMs: 0.05, maxDelayMs: 1, loss: 0 };
 
-type StreamItem = wire.WatchAttachmentResponse | HedgerowError;
+type StreamItem = wire.WatchAttachmentResponse | HedgerowError | "end";
 
 /** Carries the calls of one process to its node or balancer. Calls overtake each other; the responses of a stream do not. */
 export class NodeLink implements AttachmentCalls {
@@ -119,6 +119,7 @@ export class NodeLink implements AttachmentCalls {
         if (inbox.length === 0) await idle.race(arrived.promise);
         arrived = Promise.withResolvers();
         const item = inbox.shift() as StreamItem;
+        if (item === "end") return;
         if (item instanceof HedgerowError) throw item;
         yield item;
       }
@@ -194,7 +195,7 @@ export class NodeLink implements AttachmentCalls {
   }
 }
 
-/** The node's side of a stream: its responses and heartbeats, then its error. */
+/** The node's side of a stream: its responses and heartbeats, then its error or its end. */
 async function* streamOf(
   endpoint: Endpoint,
   init: MessageInitShape<typeof wire.WatchAttachmentRequestSchema>,
@@ -204,6 +205,7 @@ async function* streamOf(
     const request = create(wire.WatchAttachmentRequestSchema, init);
     for await (const response of endpoint.watch(request, signal))
       yield create(wire.WatchAttachmentResponseSchema, response as wire.WatchAttachmentResponse);
+    if (!signal.aborted) yield "end";
   } catch (error) {
     yield HedgerowError.from(error);
   }

@@ -48,6 +48,13 @@ class HomeStory extends WorkerStory {
     for (const worker of serverOf(this.home).home.all()) worker.phase = "draining";
   }
 
+  /** Lets the worker open a new stream at this node. Its other calls go to its home. */
+  routeStream(stream: SimulatedNode): void {
+    Object.assign(this.worker.route, { via: this.home, stream });
+    this.worker.link.breakStream();
+    this.pass(500);
+  }
+
   /** Drops the messages of one direction for a moment, which is too short for the nodes to lose each other. */
   dropBriefly(from: SimulatedNode, to: SimulatedNode): void {
     this.cluster.network.cut(from.address, to.address);
@@ -111,6 +118,18 @@ test("if a home is cut off from the owner and from the node that passes on the s
     cluster.partition([home], true);
   };
   expect(signalLeadMs(isolateHome)).toBeGreaterThan(0);
+});
+
+test("if a home pauses briefly and ends a stream that another node passes on, the worker opens the next in time to keep its step", () => {
+  const story = new HomeStory();
+  const { cluster, home, handlers } = story;
+  story.routeStream(story.owner);
+  handlers.beforeMessage = () => story.sleep(1.5 * LEASE_MS);
+  const reply = story.start(story.keyOf(home), "move", { from: home, timeoutMs: 30_000 });
+  story.pass(50);
+  cluster.pause(home);
+  cluster.scheduler.after(0.35 * LEASE_MS, () => cluster.resume(home));
+  expect([story.value(reply), handlers.seen]).toEqual(["1", [0]]);
 });
 
 test("control: if an owner does not wait for the lease of a lost home, the next step comes before the signal", () => {

@@ -54,7 +54,7 @@ export class Worker {
   readonly open = { steps: 0, attempts: 0 };
   /** The number of steps that had no result when the attachment ended; null while it is live. */
   #openAtEnd: number | null = null;
-  /** When the home last granted a short time, since it could not renew its session, or did not reach `streamNode`. */
+  /** When the home last granted a short time or none, since it lacked its session, another node or the stream. */
   #shortGrantAt = -Infinity;
   readonly #changed: ConditionVariable;
 
@@ -89,7 +89,10 @@ export class Worker {
     const closedMs = this.options.clock.now() - (outbox.streamClosedAt ?? Infinity);
     const hasLostStream = closedMs > NO_STREAM_SHARE * leaseMs;
     const isWanted = this.phase !== "withdrawn" && roles.owns && !hasLostStream;
-    if (forMs < SHORT_GRANT_SHARE * leaseMs) this.#shortGrantAt = this.options.clock.now();
+    const isShort = forMs < SHORT_GRANT_SHARE * leaseMs;
+    // A blocked worker may lose its stream too, but its grant has then expired.
+    if (isShort || (hasLostStream && this.grant.token !== null))
+      this.#shortGrantAt = this.options.clock.now();
     const tokens = this.grant.renew(request, isWanted ? forMs : 0);
     this.#changed.wakeAll();
     return tokens;

@@ -55,6 +55,11 @@ class HomeStory extends WorkerStory {
     this.pass(500);
   }
 
+  cutOffHome({ address }: SimulatedNode): void {
+    this.cluster.network.cut(address, this.home.address);
+    this.cluster.network.cut(this.home.address, address);
+  }
+
   /** Drops the messages of one direction for a moment, which is too short for the nodes to lose each other. */
   dropBriefly(from: SimulatedNode, to: SimulatedNode): void {
     this.cluster.network.cut(from.address, to.address);
@@ -330,6 +335,18 @@ test("if a worker's grant ends because its home is cut off from the database, th
   const story = new HomeStory();
   beginAlarm(story, untilAborted);
   story.cluster.storeFaults.cutOff = new Set([story.home.address]);
+  story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
+  expect(story.handlers.attempts).toEqual([1, 1]);
+});
+
+test("if a worker's grant ends because its streams are refused, the attempt does not count", () => {
+  const story = new HomeStory();
+  story.routeStream(story.home);
+  beginAlarm(story, untilAborted);
+  story.cutOffHome(story.sender);
+  story.routeStream(story.sender);
+  story.pass(0.4 * LEASE_MS);
+  story.cluster.network.healAll();
   story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
   expect(story.handlers.attempts).toEqual([1, 1]);
 });

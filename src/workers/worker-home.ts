@@ -7,6 +7,7 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import { SKIPPED, Worker } from "./worker.ts";
+import type { ReachedNode } from "./worker-directory.ts";
 import { type OwnGroup, signatureOf } from "./worker-group.ts";
 import { WorkerPool } from "./worker-pool.ts";
 
@@ -17,8 +18,8 @@ interface WorkerHomeOptions {
   /** The cluster's number of shards. */
   readonly shards: number;
   readonly handlerFailures: HandlerFailures;
-  /** Whether this node would notice it if the node at this address fell silent. */
-  readonly isInReach: (address: string) => boolean;
+  /** See `WorkerDirectory.reached`. This node would notice it if such a node fell silent. */
+  readonly reached: (address: string) => ReachedNode | undefined;
   /** See `WorkerDirectory.resumedAt`. */
   readonly resumedAt: () => number;
 }
@@ -69,12 +70,13 @@ export class WorkerHome {
   }
 
   add(attachment: Attachment, handlers: readonly StateHandler[], scope: string | null): void {
-    const { runtime, shards: shard, handlerFailures, resumedAt } = this.options;
+    const { runtime, shards: shard, handlerFailures, resumedAt, reached } = this.options;
     const { clock, random } = runtime;
     let id: number;
     do id = Math.floor(random.next() * 2 ** 32);
     while (this.#byId.has(id));
-    const worker = new Worker({ clock, id, attachment, scope, shard, handlerFailures, resumedAt });
+    const shared = { clock, shard, handlerFailures, resumedAt, reached };
+    const worker = new Worker({ ...shared, id, attachment, scope });
     const signature = signatureOf(handlers);
     const pool = this.#pools.get(signature) ?? new WorkerPool(clock, handlers);
     this.#pools.set(signature, pool);
@@ -113,7 +115,7 @@ export class WorkerHome {
 
   async #runRemote(call: StepCall, caller: AbortSignal | undefined): Promise<StepResult> {
     const { owner, run } = call;
-    if (!this.options.isInReach(owner) || caller?.aborted) return SKIPPED;
+    if (this.options.reached(owner) === undefined || caller?.aborted) return SKIPPED;
     const step: RemoteStep = { owner, cancel: new AbortController(), isOrphaned: false };
     const unfollow = caller && onAbort(caller, () => orphan(step));
     this.#remoteSteps.set(run, step);

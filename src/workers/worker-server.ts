@@ -69,7 +69,7 @@ export class WorkerServer extends AttachServer {
       runtime,
       shards: sharding?.shards ?? 0,
       handlerFailures: this.handlerFailures,
-      isInReach: (address) => directory.reached(address) !== undefined,
+      reached: (address) => directory.reached(address),
       resumedAt: () => directory.resumedAt,
     });
     const directory: WorkerDirectory = new WorkerDirectory({
@@ -148,7 +148,7 @@ export class WorkerServer extends AttachServer {
     // This node may own the key of a running step, so no grant outlasts its session. Without a session it owns no key,
     // as late in a stop, and the steps of other owners must go on.
     const sessionHeldForMs = this.node.owners.shardHolder.sessionHeldForMs || Infinity;
-    const forMs = Math.floor(Math.min(worker.maxGrantMs, sessionHeldForMs));
+    const forMs = Math.floor(Math.min(worker.maxGrantMs(), sessionHeldForMs));
     const shardTokens = worker.renew(request, forMs);
     if (worker.takesSteps !== takesSteps) this.directory.publishSoon();
     const minMs = Math.min(MIN_RENEW_AFTER_MS, attachment.leaseMs / 10);

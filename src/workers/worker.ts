@@ -34,6 +34,16 @@ interface WorkerOptions {
   readonly handlerFailures: HandlerFailures;
   /** See `WorkerDirectory.resumedAt`. */
   readonly resumedAt: () => number;
+  /** See `WorkerDirectory.reached`. */
+  readonly reached: (address: string) => ReachedNode | undefined;
+}
+
+/** A delivered step of another node. */
+interface RemoteDelivery {
+  readonly owner: ReachedNode;
+  readonly signal: AbortSignal;
+  /** Time of the first renewal after the step's cancellation. */
+  canceledAt?: number;
 }
 
 type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
@@ -56,6 +66,8 @@ export class Worker {
   #openAtEnd: number | null = null;
   /** When the home last granted a short time or none, since it lacked its session, another node or the stream. */
   #shortGrantAt = -Infinity;
+  /** The steps of other nodes whose handlers may run without a signal. */
+  readonly #unsignaled = new Set<RemoteDelivery>();
   readonly #changed: ConditionVariable;
 
   constructor(private readonly options: WorkerOptions) {
@@ -74,13 +86,22 @@ export class Worker {
   }
 
   /**
-   * The longest grant that the worker may get now. No cancellation reaches it through a node that the home does not reach,
-   * so its lease counts from that node's last response.
+   * Returns the longest grant that the worker may get now. It counts from the last response of the most silent node among
+   * `streamNode`, without which no cancellation arrives, and the owners of its steps, which wait only for a lease.
    */
-  get maxGrantMs(): number {
+  maxGrantMs(): number {
+    const { outbox, leaseMs } = this.attachment;
     const now = this.options.clock.now();
-    const silentMs = now - (this.streamNode?.askedAt ?? now);
-    return MIN_CLOCK_RATE * (this.attachment.leaseMs - silentMs);
+    const passedOnAt = this.streamNode?.askedAt ?? now;
+    let from = passedOnAt;
+    for (const step of this.#unsignaled) {
+      if (step.signal.aborted) step.canceledAt ??= now;
+      // A handler that ignores its signal must not end the grant of the worker's other steps.
+      const isSignaled = outbox.hasStream && passedOnAt >= (step.canceledAt ?? Infinity);
+      if (isSignaled) this.#unsignaled.delete(step);
+      else from = Math.min(from, step.owner.askedAt);
+    }
+    return from + MIN_CLOCK_RATE * leaseMs - now;
   }
 
   /** Applies a renewal. The home can grant up to `forMs` milliseconds. Returns the tokens of the response, by shard. */
@@ -144,10 +165,14 @@ export class Worker {
     const attempts = call.asAttempt === undefined ? 0 : 1;
     this.open.steps++;
     this.open.attempts += attempts;
+    const owner = this.options.reached(call.owner);
+    const remote = owner && { owner, signal };
+    if (remote) this.#unsignaled.add(remote);
     const outcome = await outbox.deliver(
       { fields, deadline, signal, outlivesSender: false },
       token,
     );
+    if (remote) this.#unsignaled.delete(remote);
     const wasAlone = isAlone && (this.#openAtEnd ?? this.open.steps) === 1;
     this.open.steps--;
     this.open.attempts -= attempts;

@@ -125,6 +125,49 @@ test("if a home is cut off from the owner and from the node that passes on the s
   expect(signalLeadMs(isolateHome)).toBeGreaterThan(0);
 });
 
+test.each(["loses the node that passes on the stream", "pauses"])(
+  "if a home is cut off from the owner, and %s just before it cancels the step, the signal still comes first",
+  (fault) => {
+    // The phases of the renewals and of the calls between nodes decide.
+    for (const phaseMs of [0, 300, 700]) {
+      const story = new HomeStory({ leaseMs: 5_000 });
+      const { cluster, home, owner, sender, worker, times } = story;
+      story.pass(phaseMs);
+      void story.begin(untilAborted);
+      story.replaceWorker();
+      Object.assign(worker.route, { via: home, stream: sender });
+      story.cutOffHome(owner);
+      story.pass(1_650);
+      if (fault === "pauses") cluster.pause(home);
+      else story.cutOffHome(sender);
+      story.until("the next handler begins", 10_000, () => times.begun.length > 1);
+      expect(times.signaled).toBeLessThan(times.begun[1] as number);
+    }
+  },
+);
+
+test.each([
+  ["pause", "directly"],
+  ["pause", "through another node"],
+  ["stop", "through another node"],
+] as const)(
+  "a handler that ignores its signal after its owner's %s does not cost the grant of a worker whose stream comes %s",
+  (fault, way) => {
+    const story = new HomeStory();
+    const { cluster, home, owner, sender, handlers } = story;
+    story.routeStream(way === "directly" ? home : sender);
+    void story.begin(() => story.sleep(10 * LEASE_MS));
+    handlers.beforeMessage = () => story.sleep(3 * LEASE_MS);
+    const reply = story.start(story.keyOf(home), "move", { from: home, timeoutMs: 30_000 });
+    story.pass(50);
+    handlers.beforeMessage = () => {};
+    cluster[fault](owner);
+    const { value, tookMs } = story.outcome(reply);
+    expect(value).toBe("1");
+    expect(tookMs).toBeGreaterThan(2.9 * LEASE_MS);
+  },
+);
+
 test("if a home pauses briefly and ends a stream that another node passes on, the worker opens the next in time to keep its step", () => {
   const story = new HomeStory();
   const { cluster, home, handlers } = story;

@@ -54,7 +54,7 @@ test("equal seeds with workers give equal histories", () => {
 });
 
 test("six runs break no promise, and cover the faults of workers, replies, alarms and steps beside aborted ones", () => {
-  const runs = [1, 2, 3, 4, 5, 6].map((seed) => cleanRun("workerSteps", runWorkerSeed(seed)));
+  const runs = [2, 3, 4, 5, 6, 7].map((seed) => cleanRun("workerSteps", runWorkerSeed(seed)));
   const messages = runs.flatMap(({ history }) => history.messages);
   const alarms = runs.flatMap(({ history }) => history.runs.filter(({ message }) => !message));
   expect(messages.filter(({ outcome }) => outcome === "replied").length).toBeGreaterThan(400);

@@ -1,5 +1,6 @@
 /** Each function breaks one rule of workers in all simulated nodes, until its result is disposed. */
 import { spyOn } from "bun:test";
+import { MIN_CLOCK_RATE } from "../../../src/attach/grant-ledger.ts";
 import { RunStepEnd } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
@@ -18,9 +19,14 @@ import type { WorkerDirectory } from "../../../src/workers/worker-directory.ts";
 
 const INTERRUPTED = { end: RunStepEnd.INTERRUPTED };
 
-/** A home lets the steps of a silent owner run on. */
+/** A home lets the steps of a silent owner run on: it neither cancels them, nor ends their worker's grant. */
 export function keepStepsOfSilentOwners(): Disposable {
-  return spyOn(WorkerHome.prototype, "cancelStepsOf").mockReturnValue();
+  const spies = new DisposableStack();
+  spies.use(spyOn(WorkerHome.prototype, "cancelStepsOf").mockReturnValue());
+  spies.use(spyOn(Worker.prototype, "maxGrantMs")).mockImplementation(function (this: Worker) {
+    return MIN_CLOCK_RATE * this.attachment.leaseMs;
+  });
+  return spies;
 }
 
 /** An owner ends the key's turn as soon as it has lost the step's home. */

@@ -20,8 +20,8 @@ export type TurnStage = "handler" | "read" | "commit" | "slot";
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
 export interface KeyTurn extends HandlerGuard {
   readonly enterStage: (stage: TurnStage) => void;
-  /** Records that the turn lasts this long only because its worker is out of reach. */
-  readonly onWorkerLost: (mayRunMs: number) => void;
+  /** See `StepRequest.onWorkerLost`. The last call counts. */
+  readonly onWorkerLost: (isLost: () => boolean) => void;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most alarm handlers that led to one of these messages. */
@@ -159,12 +159,12 @@ export class KeyQueues {
       waiters,
     };
     this.#queues.set(message.key, queue);
-    let lostGrantEndsAt = -Infinity;
+    let isWorkerLost: (() => boolean) | undefined;
     return {
-      onWorkerLost: (mayRunMs) => {
-        lostGrantEndsAt = this.clock.now() + mayRunMs;
+      onWorkerLost: (isLost) => {
+        isWorkerLost = isLost;
       },
-      awaitsLostWorker: () => this.clock.now() <= lostGrantEndsAt,
+      awaitsLostWorker: () => isWorkerLost?.() === true,
       release: () => this.#passTurn(queue),
       enterStage: (stage) => this.#enterStage(queue, stage),
       waitingMessages: () => queue.waiters?.size ?? 0,

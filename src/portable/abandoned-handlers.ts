@@ -19,7 +19,7 @@ export interface AbandonedHandlersOptions {
 export interface StuckObserver {
   /** Called when the handler continues long after its signal has aborted. */
   readonly markStuck: () => void;
-  /** Whether the work only waits out the grant of a worker that is out of reach. It then ends by itself, and is not stuck. */
+  /** Whether the work only waits for a worker that is out of reach. Meanwhile it does not count as stuck. */
   readonly awaitsLostWorker?: (() => boolean) | undefined;
 }
 
@@ -42,14 +42,14 @@ export class AbandonedHandlers {
 
   /** Counts a handler until `work` settles, and resolves then. `fields` name the handler in the log. */
   async track(work: Promise<unknown>, fields: LogFields, observer?: StuckObserver): Promise<void> {
-    const { runtime, shutdown } = this.options;
+    const { shutdown } = this.options;
     const ended = work.catch(() => {}); // no caller reads the outcome any more
     this.#count++;
-    using grace = new Operation(runtime.clock, "handler", {}, STUCK_AFTER_MS, shutdown);
-    try {
-      await grace.race(ended);
-    } catch {
-      if (!shutdown.aborted && observer?.awaitsLostWorker?.() !== true) {
+    let hasEnded: boolean;
+    do hasEnded = await this.#endsSoon(ended);
+    while (!hasEnded && !shutdown.aborted && observer?.awaitsLostWorker?.() === true);
+    if (!hasEnded) {
+      if (!shutdown.aborted) {
         this.#warn(fields);
         observer?.markStuck();
       }
@@ -58,6 +58,18 @@ export class AbandonedHandlers {
       this.#stuck--;
     }
     this.#count--;
+  }
+
+  /** Returns false after `STUCK_AFTER_MS`, or when the node stops. */
+  async #endsSoon(ended: Promise<unknown>): Promise<boolean> {
+    const { runtime, shutdown } = this.options;
+    using grace = new Operation(runtime.clock, "handler", {}, STUCK_AFTER_MS, shutdown);
+    try {
+      await grace.race(ended);
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   #warn(fields: LogFields): void {

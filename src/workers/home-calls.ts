@@ -42,6 +42,7 @@ interface SentStep {
   readonly node: ReachedNode;
   /** Aborts the call that awaits the result. */
   readonly call: AbortController;
+  readonly waiting: WaitingStep;
   phase: "running" | "canceled" | "ended";
 }
 
@@ -70,9 +71,11 @@ export class HomeCalls {
 
   /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
   awaitGrantEnd(mayRunMs: number, { attempt, onWorkerLost }: WaitingStep): Promise<void> {
+    const { clock } = this.options;
+    const endsAt = clock.now() + mayRunMs;
     attempt?.restartTimeout(mayRunMs);
-    onWorkerLost?.(mayRunMs);
-    return sleep(this.options.clock, mayRunMs);
+    onWorkerLost?.(() => clock.now() <= endsAt);
+    return sleep(clock, mayRunMs);
   }
 
   /**
@@ -81,16 +84,19 @@ export class HomeCalls {
    */
   async cancel(step: SentStep): Promise<void> {
     const { peers, clock, leaseMs } = this.options;
-    const { home, run, node, call } = step;
+    const { home, run, node, call, waiting } = step;
     const maxPauseMs = CANCEL_PAUSE_SHARE * leaseMs;
     if (step.phase !== "running") return;
     step.phase = "canceled";
     let unknownSince = Infinity;
+    let isConfirmed = false;
+    waiting.onWorkerLost?.(() => !isConfirmed && step.phase === "canceled");
     // A home that is out of reach cancels the steps by itself.
     for (let pauseMs = CANCEL_AGAIN_MS; step.phase === "canceled" && !node.lost.aborted;) {
       const response = await peers
         .unary(home, cancelStep, { run }, { timeoutMs: maxPauseMs })
         .catch(() => null);
+      isConfirmed ||= response?.isKnown === true;
       if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, Math.max(pauseMs, maxPauseMs)];
       else if (response !== null) {
         unknownSince = Math.min(unknownSince, clock.now());
@@ -111,7 +117,7 @@ export class HomeCalls {
     const node = directory.reached(home);
     if (node === undefined) return null;
     const call = new AbortController();
-    const step: SentStep = { home, run: request.run, node, call, phase: "running" };
+    const step: SentStep = { home, run: request.run, node, call, waiting, phase: "running" };
     const unfollowSignal = onAbort(signal, () => void this.cancel(step));
     const unfollowNode = onAbort(node.lost, () => call.abort());
     try {

@@ -14462,24 +14462,35 @@ class AbandonedHandlers {
     return this.#count;
   }
   async track(work, fields, observer) {
+    const { shutdown } = this.options;
+    const ended = work.catch(() => {});
+    this.#count++;
+    let hasEnded;
+    do
+      hasEnded = await this.#endsSoon(ended);
+    while (!hasEnded && !shutdown.aborted && observer?.awaitsLostWorker?.() === true);
+    if (!hasEnded) {
+      if (!shutdown.aborted) {
+        this.#warn(fields);
+        observer?.markStuck();
+      }
+      this.#stuck++;
+      await ended;
+      this.#stuck--;
+    }
+    this.#count--;
+  }
+  async #endsSoon(ended) {
     let __stack = [];
     try {
       const { runtime, shutdown } = this.options;
-      const ended = work.catch(() => {});
-      this.#count++;
       const grace = __using(__stack, new Operation(runtime.clock, "handler", {}, STUCK_AFTER_MS, shutdown), 0);
       try {
         await grace.race(ended);
+        return true;
       } catch {
-        if (!shutdown.aborted && observer?.awaitsLostWorker?.() !== true) {
-          this.#warn(fields);
-          observer?.markStuck();
-        }
-        this.#stuck++;
-        await ended;
-        this.#stuck--;
+        return false;
       }
-      this.#count--;
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {

@@ -309,6 +309,27 @@ test("while an owner waits for the lease of a killed home, the key's next messag
   expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
 });
 
+test("no handler is blamed while a silent home has not confirmed its cancellation", () => {
+  const story = new HomeStory({ leaseMs: 30_000 });
+  const first = story.begin(untilAborted, 200);
+  story.replaceWorker();
+  story.cluster.pause(story.home);
+  expect(story.outcome(first).error?.code).toBe("timeout");
+  expect(story.value(story.call(60_000))).toBe("1");
+  expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
+});
+
+test("a handler that ignores its signal is blamed once a silent home has confirmed the cancellation", () => {
+  const story = new HomeStory({ leaseMs: 30_000 });
+  void story.begin(() => story.sleep(60_000), 200);
+  story.cutOffHome(story.owner);
+  story.cluster.scheduler.after(6_000, () => story.cluster.network.healAll());
+  const isBlamed = () => story.warnings.some(({ text }) => text.includes("still runs"));
+  story.pass(6_000);
+  expect(isBlamed()).toBe(false);
+  story.until("the log names the handler", 15_000, isBlamed);
+});
+
 test("if the node that passes on a worker's stream is killed, the step runs once, and the worker keeps its home", () => {
   const story = new HomeStory();
   story.worker.route.via = story.owner;

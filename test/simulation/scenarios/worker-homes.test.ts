@@ -89,13 +89,13 @@ test("control: if the turn ends at the cancellation, the next step begins beside
 });
 
 /** Returns the milliseconds from the first handler's signal to the start of the second. */
-function signalLeadMs(fault: (story: HomeStory) => void): number {
-  const story = new HomeStory();
+function signalLeadMs(fault: (story: HomeStory) => void, leaseMs = LEASE_MS): number {
+  const story = new HomeStory({ leaseMs });
   void story.begin(untilAborted);
   story.replaceWorker();
   fault(story);
   story.call().catch(() => {});
-  story.until("the next handler begins", 5 * LEASE_MS, () => story.times.begun.length > 1);
+  story.until("the next handler begins", 5 * leaseMs, () => story.times.begun.length > 1);
   return (story.times.begun[1] as number) - story.times.signaled;
 }
 
@@ -268,6 +268,14 @@ test("a stopping home lets a quick step end, even if the worker renews after the
     () => (story.worker.home ?? story.home) !== story.home,
   );
   expect(story.value(story.call(500))).toBe("2");
+});
+
+test("if a stopping home no longer reaches its worker, the owner waits for the end of that worker's grant", () => {
+  const stopHome = ({ cluster, home, worker }: HomeStory) => {
+    worker.link.responses = { ...worker.link.responses, loss: 1 };
+    cluster.stop(home);
+  };
+  expect(signalLeadMs(stopHome, 10_000)).toBeGreaterThan(0);
 });
 
 test("a stopping home ends a slow alarm, whose attempt does not count", () => {

@@ -135,8 +135,11 @@ test("a prefix that a sidecar still serves gets no warning", async () => {
   await startWorker(sidecar.url, "orders/");
   const shared = await serve(folder, ["--workers"]);
   await untilSettled(sidecar.url, shared.url);
-  expect((await doctor(shared.url)).filter((line) => /^(FAIL|workers)/.test(line))).toEqual([
-    "workers: orders/ has processes with a node of their own",
-  ]);
-  expect(await status(shared.url)).toContain(`${sidecar.peer}|NAME|keys|-`);
+  // A report leaves out a node that has not responded within a second, as on a busy machine.
+  const listed = `${sidecar.peer}|NAME|keys|-`;
+  await until("status lists the sidecar", async () => (await status(shared.url)).includes(listed));
+  await until("doctor finds the sidecar, and nothing wrong", async () => {
+    const lines = (await doctor(shared.url)).filter((line) => /^(FAIL|workers)/.test(line));
+    return lines.join("\n") === "workers: orders/ has processes with a node of their own";
+  });
 });

@@ -60,7 +60,7 @@ export const DIFFERENCES_OF_FAB46E51: Differences = {
       },
     },
   },
-  "Only a job that itself ends its schedule or closes its client keeps its outcome": {
+  "Only a job that itself ends its schedule or closes its client can still end as `ok`": {
     "a job that follows the flag": {
       "the schedules' end from inside": "ender interrupted 0, report interrupted 0",
     },
@@ -110,7 +110,7 @@ export const DIFFERENCES_OF_FAB46E51: Differences = {
 };
 
 export const DIFFERENCES_OF_30618175: Differences = {
-  "Only a job that itself ends its schedule or closes its client keeps its outcome": {
+  "Only a job that itself ends its schedule or closes its client can still end as `ok`": {
     "a job that follows the flag": {
       "a signal": {
         Go: "closed 0, report ok 0",

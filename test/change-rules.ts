@@ -57,9 +57,10 @@ const SOURCE_RULES: readonly ChangeRule[] = [
   ),
   inSource(
     "workers",
-    "process/workers",
-    "interop/worker-trial",
-    "simulation/slow/{worker-cuts,workers}",
+    "fuzz/worker-*",
+    "process/{*workers,worker-*,releases/workers}",
+    "interop/worker-*",
+    "simulation/{,scenarios/}slow/worker*",
   ),
   inSource("claim-admin", "process/{revoke,revoked,operator-commands}"),
   inSource(

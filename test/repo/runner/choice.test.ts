@@ -17,6 +17,13 @@ test.each([
   // A changed path, a check and a test that it chooses, and a test that it leaves out.
   ["src/lock/lock-queue.ts", "types", "process/locks", "process/schedules"],
   ["src/store/postgres/log.ts", "lint", "unit/node/postgres/round-trips", "process/sidecar"],
+  ["src/workers/worker-server.ts", "types", "process/worker-scopes", "process/locks"],
+  [
+    "src/workers/slow-start.ts",
+    "types",
+    "simulation/scenarios/slow/worker-neighbors",
+    "process/locks",
+  ],
   ["clients/go/claim.go", "go", "interop/go-client", "interop/python-client"],
   ["clients/python/src/hedgerow/x.py", "python", "client-rules/python", "client-rules/go"],
   ["src/client/schedules/shared-waits.ts", "types", "interop/many-schedules", "process/ipv6"],

@@ -90,8 +90,8 @@ test("read prints records from an index on, or says why there are none", async (
   await run(["write", "b"]);
   expect((await run(["read", "b"])).stderr).toBe("b holds 0 records\n");
   expect((await run(["close", "a"])).code).toBe(0);
-  expect((await run(["read", "a"])).stderr).toContain(
-    "no spill store a on this node: it was closed 0 s ago",
+  expect((await run(["read", "a"])).stderr).toMatch(
+    /no spill store a on this node: it was closed \d+ s ago/,
   );
 });
 

@@ -9,6 +9,8 @@ import { Echo } from "../../../kit/rpc/echo.ts";
 import { runtime } from "../../../kit/rpc/nodes.ts";
 
 const { clock } = runtime;
+/** A busy machine must not use up the budget of a tick, which would divide the replies in another way. */
+const stoppedClock = Object.create(clock, { now: { value: () => 0 } });
 
 type Answers = AsyncIterable<{ data: Uint8Array }>;
 
@@ -37,7 +39,7 @@ class Sink implements ReplySink {
   }
 }
 
-function runOf(answers: () => Answers) {
+function runOf(answers: () => Answers, budgetClock = clock) {
   const never = new AbortController().signal;
   const context = new CallContext({
     method: Echo.method.both,
@@ -60,7 +62,7 @@ function runOf(answers: () => Answers) {
       requests,
       context,
       clock,
-      budget: new EventLoopBudget(clock),
+      budget: new EventLoopBudget(budgetClock),
       publicError,
     }),
     context,
@@ -86,7 +88,7 @@ const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 test("available messages are sent together", async () => {
   const sink = new Sink(3);
-  const { run, context } = runOf(() => ready(8));
+  const { run, context } = runOf(() => ready(8), stoppedClock);
   expect(await run.into(sink)).toBeUndefined();
   expect(sink.flushes).toEqual([
     [0, 1, 2],
@@ -116,7 +118,7 @@ test("a full sink gets no more messages", async () => {
   const sink = new Sink(2);
   const room = Promise.withResolvers<void>();
   sink.full = room.promise;
-  const { run } = runOf(() => ready(6));
+  const { run } = runOf(() => ready(6), stoppedClock);
   const ended = run.into(sink);
   await settled();
   expect(sink.flushes).toEqual([[0, 1]]);

@@ -402,6 +402,7 @@ def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
         ctypes.pythonapi.PyThreadState_SetAsyncExc(
             ctypes.c_ulong(thread.ident or 0), ctypes.py_object(KeyboardInterrupt)
         )
+        simulation.wake_sleepers()
         thread.join()
 
     if not USES_THREADS:

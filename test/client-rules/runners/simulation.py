@@ -5,6 +5,7 @@ import base64
 import math
 import os
 import queue
+import resource
 import selectors
 import sys
 import threading
@@ -17,23 +18,27 @@ from unittest.mock import patch
 
 import pyqwest
 
+from hedgerow._runtime.threads import Latch
+
 Json = dict[str, Any]
 Headers = Mapping[str, str]
 
 _STEP = 1e-6
 """Seconds by which the clock passes a timer, which rounding must not leave undue."""
-_INTERRUPT_POLL = 0.25
-"""Real seconds after which a blocked thread notices a KeyboardInterrupt."""
 _FORBIDDEN = {"status": 403, "next": "end"}
 
 now = 1000.0
 events: list[Json] = []
 _alarms: dict[object, tuple[float, Callable[[], object]]] = {}
 """For each loop or thread that sleeps: its time, and the function that wakes it."""
+_awaited_latches: dict[int, Latch] = {}
+"""By the native id of the thread that waits."""
+_wait_for_latch = Latch.wait
 
 
 def install() -> None:
     patch("time.clock_gettime", lambda _: now).start()
+    patch.object(Latch, "wait", _recorded_wait).start()
     patch("asyncio.new_event_loop", _Loop).start()
     patch("pyqwest.Client", lambda _: _AsyncClient()).start()
     patch("pyqwest.SyncClient", lambda _: _BlockingClient()).start()
@@ -58,14 +63,19 @@ def sleep(seconds: float) -> None:
         _take(queue.SimpleQueue(), now + seconds)
 
 
+def wake_sleepers() -> None:
+    """Lets a blocked thread notice a KeyboardInterrupt. With polls, hundreds of threads are never all idle."""
+    for _, wake in list(_alarms.values()):
+        wake()
+
+
 def _take(parts: "queue.SimpleQueue[Json | None]", deadline: float) -> Json:
     """Blocks until a part arrives. Raises TimeoutError at the simulated deadline."""
     _alarms[parts] = deadline, lambda: parts.put(None)
     try:
         while now < deadline:
-            with suppress(queue.Empty):
-                if part := parts.get(timeout=_INTERRUPT_POLL):
-                    return part
+            if part := parts.get():
+                return part
         raise TimeoutError
     finally:
         del _alarms[parts]
@@ -87,19 +97,34 @@ def _wait_until_idle() -> None:
             sys._current_frames()
 
 
-def _context_switches() -> dict[str, bytes] | None:
-    """Linux's counters of each other thread; None unless all sleep."""
-    switches = {}
-    for thread in set(os.listdir("/proc/self/task")) - {str(threading.get_native_id())}:
-        try:
-            with open(f"/proc/self/task/{thread}/status", "rb", buffering=0) as file:
-                status = file.read(8192)
-        except OSError:  # the thread has ended
-            return None
-        if b"State:\tS" not in status:
-            return None
-        switches[thread] = status[status.index(b"voluntary_ctxt_switches") :]
-    return switches
+def _context_switches() -> int | None:
+    """How often the other threads have gone to sleep; None unless all sleep now."""
+    before = _sleeps_of_others()
+    threads = set(map(int, os.listdir("/proc/self/task"))) - {threading.get_native_id()}
+    # To ask Linux about hundreds of waiting threads at each step would take minutes.
+    waiting = {thread for thread, latch in _awaited_latches.copy().items() if not latch.is_set()}
+    return before if all(map(_is_asleep, threads - waiting)) and _sleeps_of_others() == before else None
+
+
+def _sleeps_of_others() -> int:
+    return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw - resource.getrusage(resource.RUSAGE_THREAD).ru_nvcsw
+
+
+def _is_asleep(thread: int) -> bool:
+    try:
+        with open(f"/proc/self/task/{thread}/stat", "rb", buffering=0) as file:
+            return b") S " in file.read(64)
+    except OSError:  # the thread has ended
+        return False
+
+
+def _recorded_wait(latch: Latch, timeout: float | None = None) -> None:
+    thread = threading.get_native_id()
+    try:
+        _awaited_latches[thread] = latch
+        _wait_for_latch(latch, timeout)
+    finally:
+        _awaited_latches.pop(thread, None)
 
 
 class _Selector(selectors.DefaultSelector):

@@ -61,7 +61,7 @@ export default command({
     const warnings = [
       ownerlessKeysProblem(status),
       ...cutLinkProblems(workers?.cutLinks ?? []),
-      ...(workers?.prefixes.map(noWorkerProblem) ?? []),
+      ...(workers?.prefixes.map((prefix) => noWorkerProblem(prefix, attach)) ?? []),
     ].filter((warning) => warning !== null);
     context.stdout.write(
       table([

@@ -44,9 +44,18 @@ export function withoutWorkerNodes(report: AttachReport | undefined): AttachRepo
   return report && nodes.some(({ error }) => error === "") ? { ...report, nodes } : undefined;
 }
 
-/** null if a process serves the prefix. */
-export function noWorkerProblem({ prefix, versions, hasSidecars }: PrefixWorkers): Problem | null {
+/** null if a process serves the prefix. `attach` shows the nodes that have not responded, whose processes are unknown. */
+export function noWorkerProblem(
+  { prefix, versions, hasSidecars }: PrefixWorkers,
+  attach: AttachReport | undefined,
+): Problem | null {
   if (versions.length > 0 || hasSidecars) return null;
+  const silent = attach?.nodes.flatMap(({ address, error }) => (error === "" ? [] : address)) ?? [];
+  if (silent.length > 0)
+    return [
+      `${prefix} may have no worker, but ${addressList(silent)} did not respond`,
+      "try again, and if a node stays silent, check that it runs",
+    ];
   return [
     `${prefix} has no worker, so its calls fail, and its alarms and queued calls wait`,
     "start its service, and check that service's log, address and token",

@@ -13,15 +13,15 @@ export function checkWorkers(status: Status | null): Finding[] {
   return [
     ...cutLinkProblems(cutLinks).map((problem) => failed(CHECK, ...problem)),
     ...checkFlag(status),
-    ...prefixes.map(checkPrefix),
+    ...prefixes.map((prefix) => checkPrefix(prefix, status)),
     ...(prefixes.length === 0 ? [passed(CHECK, "none, and no state prefix needs any")] : []),
   ];
 }
 
 /** Only a warning, since the nodes start before their services. The checks of alarms and the inbox fail once work is late. */
-function checkPrefix(workers: PrefixWorkers): Finding {
+function checkPrefix(workers: PrefixWorkers, { attach }: Status): Finding {
   const { prefix, versions, hasSidecars } = workers;
-  const problem = noWorkerProblem(workers);
+  const problem = noWorkerProblem(workers, attach);
   if (problem !== null) return passed(CHECK, `warning: ${problem.join(": ")}`);
   const counts = versions.map(({ version, count }) => `${count} of version ${version}`);
   const sidecars = hasSidecars ? ["processes with a node of their own"] : [];

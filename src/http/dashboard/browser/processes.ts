@@ -24,7 +24,7 @@ export const processesPoller = new Poller(async () => {
     [last, lastReadAt] = [nodes, now()];
     showLeadingProcess(leader);
     showHandlerProblems(nodes, handlerGaps);
-    showWorkers(workers);
+    showWorkers(status);
     const sidecars = nodes.filter((node) => node.workers === undefined);
     byId("attached").hidden = sidecars.every(({ error }) => error);
     if (attach === undefined)

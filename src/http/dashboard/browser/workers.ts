@@ -7,13 +7,14 @@ type Report = NonNullable<Status["workers"]>;
 type PrefixWorkers = Report["prefixes"][number];
 
 /** Lists each prefix's workers by version, or hides the section if no node has `--workers`. */
-export function showWorkers(report: Report | undefined): void {
+export function showWorkers({ workers: report, attach }: Status): void {
   const { prefixes = [], cutLinks = [] } = report ?? {};
+  const hasSilentNode = attach?.nodes?.some(({ error }) => error) ?? false;
   byId("workers").hidden = report === undefined;
   show("prefix-workers", ...prefixes.flatMap(prefixRows));
   const concerns = [
     ...cutLinkConcerns(cutLinks),
-    ...prefixes.filter(isUnserved).map(noWorkerConcern),
+    ...prefixes.filter(isUnserved).map(hasSilentNode ? unknownWorkersConcern : noWorkerConcern),
   ];
   showConcerns("cluster", concerns, "workers");
 }
@@ -36,6 +37,11 @@ function prefixRows(workers: PrefixWorkers): HTMLTableRowElement[] {
 function noWorkerConcern({ prefix }: PrefixWorkers): Concern {
   const text = "Its calls fail, and its alarms and queued calls wait. Start its service.";
   return { name: prefix, state: badState("no worker"), text };
+}
+
+function unknownWorkersConcern({ prefix }: PrefixWorkers): Concern {
+  const text = "A node did not respond, and the others have none. Check that node and the service.";
+  return { name: prefix, state: badState("no known worker"), text };
 }
 
 function cutLinkConcerns(links: Report["cutLinks"]): Concern[] {

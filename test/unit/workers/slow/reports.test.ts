@@ -129,17 +129,30 @@ test.each([
   }
 });
 
-test("a prefix that a sidecar still serves gets no warning", async () => {
+test("a prefix that a sidecar still serves gets no warning, and is unknown while that node is silent", async () => {
   const folder = await testFolder();
   const sidecar = await serve(folder, ["--state-prefix", "orders/"]);
   await startWorker(sidecar.url, "orders/");
   const shared = await serve(folder, ["--workers"]);
   await untilSettled(sidecar.url, shared.url);
-  // A report leaves out a node that has not responded within a second, as on a busy machine.
-  const listed = `${sidecar.peer}|NAME|keys|-`;
-  await until("status lists the sidecar", async () => (await status(shared.url)).includes(listed));
-  await until("doctor finds the sidecar, and nothing wrong", async () => {
-    const lines = (await doctor(shared.url)).filter((line) => /^(FAIL|workers)/.test(line));
-    return lines.join("\n") === "workers: orders/ has processes with a node of their own";
-  });
+  const unknown = `orders/ may have no worker, but ${sidecar.peer} did not respond`;
+  // On a busy machine the node may be silent for a report.
+  const known = async (report: () => Promise<string>) => {
+    let text = "";
+    await until(
+      "the sidecar's node responds",
+      async () => !(text = await report()).includes(unknown),
+    );
+    return text;
+  };
+  const findings = async () =>
+    (await doctor(shared.url)).filter((line) => /^(FAIL|workers)/.test(line)).join("\n");
+  expect(await known(findings)).toBe("workers: orders/ has processes with a node of their own");
+  expect(await known(() => status(shared.url))).toContain(`${sidecar.peer}|NAME|keys|-`);
+
+  sidecar.process.child.kill("SIGSTOP");
+  for (const report of await Promise.all([status(shared.url), findings()])) {
+    expect(report).toContain(unknown);
+    expect(report).not.toContain("has no worker");
+  }
 });

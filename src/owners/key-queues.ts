@@ -20,8 +20,8 @@ export type TurnStage = "handler" | "read" | "commit" | "slot";
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
 export interface KeyTurn extends HandlerGuard {
   readonly enterStage: (stage: TurnStage) => void;
-  /** See `StepRequest.onWorkerLost`. The last call counts. */
-  readonly onWorkerLost: (isLost: () => boolean) => void;
+  /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
+  readonly setLostWorkerCheck: (isLost: () => boolean) => void;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most alarm handlers that led to one of these messages. */
@@ -161,7 +161,7 @@ export class KeyQueues {
     this.#queues.set(message.key, queue);
     let isWorkerLost: (() => boolean) | undefined;
     return {
-      onWorkerLost: (isLost) => {
+      setLostWorkerCheck: (isLost) => {
         isWorkerLost = isLost;
       },
       awaitsLostWorker: () => isWorkerLost?.() === true,

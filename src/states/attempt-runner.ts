@@ -114,7 +114,9 @@ export class AttemptRunner {
     const work = turn.run({ signal, timeoutMs, attempt: number, from: self }, async (context) => {
       using _ = slot;
       if (id !== undefined) Object.assign(context, { id });
-      return await runInSpan(this.options, { ...requestOf(wallMs()), attempt }, context);
+      const { setLostWorkerCheck } = turn;
+      const request = { ...requestOf(wallMs()), attempt, setLostWorkerCheck };
+      return await runInSpan(this.options, request, context);
     });
     try {
       const outcome = await operation.race(work);

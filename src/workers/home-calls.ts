@@ -33,7 +33,7 @@ interface HomeCallsOptions {
 }
 
 /** The parts of a step that must learn of a wait for a lost worker. */
-type WaitingStep = Pick<StepRequest, "attempt" | "onWorkerLost">;
+type WaitingStep = Pick<StepRequest, "attempt" | "setLostWorkerCheck">;
 
 /** A step at another node. */
 interface SentStep {
@@ -70,11 +70,11 @@ export class HomeCalls {
   }
 
   /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
-  awaitGrantEnd(mayRunMs: number, { attempt, onWorkerLost }: WaitingStep): Promise<void> {
+  awaitGrantEnd(mayRunMs: number, { attempt, setLostWorkerCheck }: WaitingStep): Promise<void> {
     const { clock } = this.options;
     const endsAt = clock.now() + mayRunMs;
     attempt?.restartTimeout(mayRunMs);
-    onWorkerLost?.(() => clock.now() <= endsAt);
+    setLostWorkerCheck?.(() => clock.now() <= endsAt);
     return sleep(clock, mayRunMs);
   }
 
@@ -90,7 +90,7 @@ export class HomeCalls {
     step.phase = "canceled";
     let unknownSince = Infinity;
     let isConfirmed = false;
-    waiting.onWorkerLost?.(() => !isConfirmed && step.phase === "canceled");
+    waiting.setLostWorkerCheck?.(() => !isConfirmed && step.phase === "canceled");
     // A home that is out of reach cancels the steps by itself.
     for (let pauseMs = CANCEL_AGAIN_MS; step.phase === "canceled" && !node.lost.aborted;) {
       const response = await peers

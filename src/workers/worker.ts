@@ -19,7 +19,7 @@ export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
 const INTERRUPTED_MS = 1_000;
 /** Share of the lease after which a worker without a stream loses its grant, since no cancellation reaches its steps. */
 const NO_STREAM_SHARE = 0.4;
-/** Share of the lease below which a granted time shows that the home's session is about to expire. */
+/** Share of the lease below which a granted time shows trouble of the home: its session expires, or a node is silent. */
 const SHORT_GRANT_SHARE = 0.25;
 /** Leases after a home's pause within which an abandoned attachment expires. A queued renewal may first extend it. */
 const AFTER_PAUSE_LEASES = 1.25;
@@ -43,7 +43,7 @@ interface RemoteDelivery {
   readonly owner: ReachedNode;
   readonly signal: AbortSignal;
   /** Time of the first renewal after the step's cancellation. */
-  canceledAt?: number;
+  cancelSeenAt?: number;
 }
 
 type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
@@ -86,8 +86,8 @@ export class Worker {
   }
 
   /**
-   * Returns the longest grant that the worker may get now. It counts from the last response of the most silent node among
-   * `streamNode`, without which no cancellation arrives, and the owners of its steps, which wait only for a lease.
+   * Returns the longest grant that the worker may get now. It counts from the oldest `askedAt` of `streamNode` and of
+   * the steps' owners. No cancellation arrives without the first, and the owners wait only for a lease.
    */
   maxGrantMs(): number {
     const { outbox, leaseMs } = this.attachment;
@@ -95,9 +95,9 @@ export class Worker {
     const passedOnAt = this.streamNode?.askedAt ?? now;
     let from = passedOnAt;
     for (const step of this.#unsignaled) {
-      if (step.signal.aborted) step.canceledAt ??= now;
+      if (step.signal.aborted) step.cancelSeenAt ??= now;
       // A handler that ignores its signal must not end the grant of the worker's other steps.
-      const isSignaled = outbox.hasStream && passedOnAt >= (step.canceledAt ?? Infinity);
+      const isSignaled = outbox.hasStream && passedOnAt >= (step.cancelSeenAt ?? Infinity);
       if (isSignaled) this.#unsignaled.delete(step);
       else from = Math.min(from, step.owner.askedAt);
     }

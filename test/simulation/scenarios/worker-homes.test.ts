@@ -403,6 +403,17 @@ test("if a home is killed shortly before an attempt's timeout, the wait for its 
   expect(story.handlers.attempts).toEqual([1, 1]);
 });
 
+test("if a home pauses shortly before an attempt's timeout, the attempt's handler is not blamed", () => {
+  const story = new HomeStory({ leaseMs: 30_000 });
+  beginAlarm(story, untilAborted);
+  story.replaceWorker();
+  story.pass(ALARM_TIMEOUT_MS - 100);
+  story.cluster.pause(story.home);
+  story.pass(200);
+  expect(story.value(story.call(60_000))).toBe("1");
+  expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
+});
+
 test("if a worker's grant ends because its home is cut off from the database, the attempt does not count", () => {
   const story = new HomeStory();
   beginAlarm(story, untilAborted);

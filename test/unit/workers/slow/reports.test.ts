@@ -137,14 +137,11 @@ test("a prefix that a sidecar still serves gets no warning, and is unknown while
   await untilSettled(sidecar.url, shared.url);
   const unknown = `orders/ may have no worker, but ${sidecar.peer} did not respond`;
   // On a busy machine the node may be silent for a report.
-  const known = async (report: () => Promise<string>) => {
-    let text = "";
-    await until(
-      "the sidecar's node responds",
-      async () => !(text = await report()).includes(unknown),
-    );
-    return text;
-  };
+  const known = (report: () => Promise<string>) =>
+    until("the sidecar's node responds", async () => {
+      const text = await report();
+      return !text.includes(unknown) && text;
+    });
   const findings = async () =>
     (await doctor(shared.url)).filter((line) => /^(FAIL|workers)/.test(line)).join("\n");
   expect(await known(findings)).toBe("workers: orders/ has processes with a node of their own");

@@ -125,7 +125,7 @@ export const CI_PARTS = {
   clusters: {
     files: [
       ...inFolder("interop", "go-client", "python-client"),
-      "test/process/releases/data.test.ts",
+      ...inFolder("process/releases", "data", "actor-data"),
       "test/unit/node/postgres/",
       "test/unit/store/postgres/",
       "test/process/faults/",

@@ -300,7 +300,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   },
   renewals: {
     files: ["test/client-rules/faults/*.test.ts", LOCKS_BEHIND_NGINX],
-    dependsOn: CLAIMS,
+    dependsOn: [...CLAIMS, "test/client-rules/runners/**"],
     lanes: 2,
     needs: ["nginx", ...CLIENT_NEEDS],
     isLong: true,

@@ -63,6 +63,20 @@ print(len(cluster.history(key)))
     assert output_of(source, node.url.replace("127.0.0.1", "localhost")) == ["True"] * 4 + ["4", "5"]
 
 
+def test_a_childs_call_fails_as_unavailable_if_the_lookup_of_its_host_fails(node: Node) -> None:
+    source = """
+import socket
+cluster = hedgerow.connect(url, timeout=600)
+cluster.put("lookup-fork", "parent")
+def fail(*_, **__):
+    raise socket.gaierror(socket.EAI_NONAME, "no such name")
+if is_child():
+    socket.getaddrinfo = fail
+    print_error(lambda: cluster.get("lookup-fork", timeout=2))
+"""
+    assert output_of(source, node.url.replace("127.0.0.1", "localhost")) == ["unavailable"]
+
+
 def test_a_child_releases_only_its_own_claims_and_cannot_read_its_parents_mirror(node: Node) -> None:
     source = """
 cluster = hedgerow.connect(url, timeout=600)

@@ -17,10 +17,11 @@ def _gevent() -> Any:
     return sys.modules["gevent"] if monkey is not None and monkey.is_module_patched("threading") else None
 
 
-def _native(name: str) -> Any:
+def unpatched(module: str, name: str) -> Any:
+    """A module's member as it is without gevent."""
     if _gevent() is None:
-        return getattr(importlib.import_module("_thread"), name)
-    return sys.modules["gevent.monkey"].get_original("_thread", name)
+        return getattr(importlib.import_module(module), name)
+    return sys.modules["gevent.monkey"].get_original(module, name)
 
 
 def has_greenlets() -> bool:
@@ -29,7 +30,7 @@ def has_greenlets() -> bool:
 
 def native_lock(*, reentrant: bool = False) -> AbstractContextManager[object]:
     """A lock between native threads. Its holder must not wait, since that could switch to another greenlet."""
-    return cast(AbstractContextManager[object], _native("RLock" if reentrant else "allocate_lock")())
+    return cast(AbstractContextManager[object], unpatched("_thread", "RLock" if reentrant else "allocate_lock")())
 
 
 def native_queue() -> Any:
@@ -39,7 +40,7 @@ def native_queue() -> Any:
 
 def start_native_thread(name: str, function: Callable[[], None]) -> None:
     if has_greenlets():
-        _native("start_new_thread")(function, ())
+        unpatched("_thread", "start_new_thread")(function, ())
     else:
         threading.Thread(target=function, name=name, daemon=True).start()
 

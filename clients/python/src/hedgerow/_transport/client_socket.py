@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 
 import pyqwest
 
+from .._runtime.threads import start_native_thread, unpatched
 from .._runtime.timers import time_limit
 
 _Result = TypeVar("_Result")
@@ -145,10 +146,31 @@ class ClientSocket:
 
 
 async def _resolve(host: str, port: int) -> list[Any]:
-    look_up = partial(socket.getaddrinfo, host, port, type=socket.SOCK_STREAM)
+    look_up: Callable[[], list[Any]] = partial(unpatched("socket", "getaddrinfo"), host, port, type=socket.SOCK_STREAM)
     try:
         ipaddress.ip_address(host)
     except ValueError:
         with suppress(RuntimeError):  # no thread starts at the program's exit, when the client releases its locks
-            return await asyncio.get_running_loop().run_in_executor(None, look_up)
+            return await _call_on_thread(look_up)
     return look_up()
+
+
+async def _call_on_thread(function: Callable[[], _Result]) -> _Result:
+    """Avoids the loop's executor. Under gevent it has greenlets, whose results do not wake the loop in Python 3.14."""
+    loop, ended = asyncio.get_running_loop(), asyncio.Event()
+    results: list[_Result] = []
+    errors: list[Exception] = []
+
+    def call() -> None:
+        try:
+            results.append(function())
+        except Exception as error:
+            errors.append(error)
+        with suppress(RuntimeError):  # the loop has closed
+            loop.call_soon_threadsafe(ended.set)
+
+    start_native_thread("hedgerow-lookup", call)
+    await ended.wait()
+    if errors:
+        raise errors[0]
+    return results[0]

@@ -1,4 +1,3 @@
 import { testFaults } from "./table.ts";
 
 testFaults("Python with threads");
-testFaults("Python with asyncio");

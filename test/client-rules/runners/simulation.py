@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import faulthandler
 import math
 import os
 import queue
@@ -10,8 +11,8 @@ import selectors
 import sys
 import threading
 import time
-from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager, suppress
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
@@ -25,12 +26,16 @@ Headers = Mapping[str, str]
 
 _STEP = 1e-6
 """Seconds by which the clock passes a timer, which rounding must not leave undue."""
+_MAX_BUSY = 60
+"""Real seconds after which a client that is never idle counts as hanging."""
 _FORBIDDEN = {"status": 403, "next": "end"}
 
 now = 1000.0
 events: list[Json] = []
-_alarms: dict[object, tuple[float, Callable[[], object]]] = {}
-"""For each loop or thread that sleeps: its time, and the function that wakes it."""
+_alarms: dict[int, tuple[float, Callable[[], object]]] = {}
+"""For each thread that sleeps: its time, and the function that wakes it."""
+_busy_loops: set[int] = set()
+"""The native ids of the threads that run a loop, and do not sleep on the simulated clock."""
 _awaited_latches: dict[int, Latch] = {}
 """By the native id of the thread that waits."""
 _wait_for_latch = Latch.wait
@@ -71,14 +76,25 @@ def wake_sleepers() -> None:
 
 def _take(parts: "queue.SimpleQueue[Json | None]", deadline: float) -> Json:
     """Blocks until a part arrives. Raises TimeoutError at the simulated deadline."""
-    _alarms[parts] = deadline, lambda: parts.put(None)
-    try:
+    with _sleeping(deadline, lambda: parts.put(None)):
         while now < deadline:
             if part := parts.get():
                 return part
         raise TimeoutError
+
+
+@contextmanager
+def _sleeping(until: float, wake: Callable[[], object]) -> Iterator[None]:
+    thread = threading.get_native_id()
+    runs_loop = thread in _busy_loops
+    _alarms[thread] = until, wake
+    _busy_loops.discard(thread)
+    try:
+        yield
     finally:
-        del _alarms[parts]
+        if runs_loop:
+            _busy_loops.add(thread)
+        del _alarms[thread]
 
 
 def _wait_until_idle() -> None:
@@ -87,9 +103,12 @@ def _wait_until_idle() -> None:
     Each reading releases the GIL. So a thread that only waited for the GIL has woken in between. Without a GIL, a
     thread may sleep while it stops all others, as for a garbage collection. `_current_frames` waits for that stop.
     """
-    previous, pause = None, 0.0001
+    previous, pause, began = None, 0.0001, time.monotonic()
     while (switches := _context_switches()) is None or switches != previous:
         previous = switches
+        if time.monotonic() - began > _MAX_BUSY:
+            faulthandler.dump_traceback()
+            os._exit(1)
         if switches is None:
             time.sleep(pause)
             pause = min(2 * pause, 0.002)
@@ -97,13 +116,15 @@ def _wait_until_idle() -> None:
             sys._current_frames()
 
 
-def _context_switches() -> int | None:
-    """How often the other threads have gone to sleep; None unless all sleep now."""
+def _context_switches() -> tuple[set[int], int] | None:
+    """The other threads, and how often they have gone to sleep; None unless all sleep now."""
     before = _sleeps_of_others()
     threads = set(map(int, os.listdir("/proc/self/task"))) - {threading.get_native_id()}
     # To ask Linux about hundreds of waiting threads at each step would take minutes.
     waiting = {thread for thread, latch in _awaited_latches.copy().items() if not latch.is_set()}
-    return before if all(map(_is_asleep, threads - waiting)) and _sleeps_of_others() == before else None
+    are_asleep = all(map(_is_asleep, threads - waiting)) and _sleeps_of_others() == before
+    # A loop that sleeps elsewhere has no alarm, so the clock would pass all its timers.
+    return (threads, before) if are_asleep and not _busy_loops else None
 
 
 def _sleeps_of_others() -> int:
@@ -135,17 +156,21 @@ class _Selector(selectors.DefaultSelector):
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         if timeout == 0:
             return super().select(0)
-        _alarms[self] = math.inf if timeout is None else now + timeout, self.wake
-        try:
+        with _sleeping(math.inf if timeout is None else now + timeout, self.wake):
             return super().select()
-        finally:
-            del _alarms[self]
 
 
 class _Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         super().__init__(selector := _Selector())
         selector.wake = lambda: self.call_soon_threadsafe(lambda: None)
+
+    def run_forever(self) -> None:
+        _busy_loops.add(thread := threading.get_native_id())
+        try:
+            super().run_forever()
+        finally:
+            _busy_loops.discard(thread)
 
     def time(self) -> float:
         return now

@@ -7,6 +7,7 @@ import { root, run, runBun } from "./bun.ts";
 import { PYTHON_INTERPRETER } from "./python-environment.ts";
 
 const PDOC = "pdoc==16.0.0";
+const DJANGO = "Django~=5.2";
 const TYPEDOC_PACKAGES = {
   typedoc: "0.28.20",
   typescript: "6.0.2", // TypeDoc does not support TypeScript 7
@@ -20,8 +21,8 @@ function writePythonPages(): void {
   const environment = join(tools, "python");
   const python = join(environment, "bin/python");
   run([PYTHON_INTERPRETER, "-m", "venv", environment]);
-  // pdoc imports the client, and so needs its dependencies.
-  const packages = [PDOC, "--editable", "clients/python[arrow]"];
+  // pdoc imports the client, and so needs its dependencies and those of its Django app.
+  const packages = [PDOC, DJANGO, "--editable", "clients/python[arrow]"];
   run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", ...packages]);
   run([python, join(settings, "python_pages.py"), join(out, "python")]);
 }

@@ -50,8 +50,8 @@ testInBrowser("Python's pages have lazily imported and inherited calls", async (
 
 testInBrowser("each public module of the Python client has a page", async () => {
   const files = await readdir(join(ROOT, "clients/python/src/hedgerow"));
-  const modules = files.flatMap((file) => /^([a-z]\w+)\.py$/.exec(file)?.[1] ?? []);
-  expect(modules).toContain("testing");
+  const modules = files.flatMap((file) => /^([a-z]\w+)(\.py)?$/.exec(file)?.[1] ?? []);
+  expect(modules).toContainValues(["testing", "django"]);
   for (const name of modules) {
     const page = await follow("Python", name);
     expect(await page.textContent("main")).not.toContain("Example:");

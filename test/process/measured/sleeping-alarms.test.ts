@@ -21,8 +21,8 @@ const MILLION = scaled(1_000_000);
 const DUE = scaled(1_000);
 const MAX_CRASH_DELAY_MS = 15_000;
 const MAX_MEMORY_MB = 400;
-/** A new leader trims the history of states 60 to 75 s after its start. */
-const SETTLE_MS = 80_000;
+/** A new leader trims the history of states 60 to 75 s after its start, and reads it once more 10 s later. */
+const SETTLE_MS = 90_000;
 /** The leader looks for alarms without a state every 30 s. The window has two such visits. */
 const IDLE_MS = 60_000;
 /** Queries by which two idle clusters differ, since each periodic query may fall just inside the window or outside. */

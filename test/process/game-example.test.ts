@@ -5,10 +5,10 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
-import type { Process } from "../kit/cli/process-kit.ts";
-import { type ServedNode, serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { type Process, PROGRAM } from "../kit/cli/process-kit.ts";
+import { type ServedNode, serve, startDev, startProcess } from "../kit/cli/serve-kit.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
-import { freePort, freePortRange } from "../kit/ports.ts";
+import { freePort } from "../kit/ports.ts";
 import { installPythonClient } from "../kit/python.ts";
 import { untilConclusive } from "../kit/real-time.ts";
 import { until } from "../kit/wait.ts";
@@ -135,14 +135,8 @@ testInBrowser(
   async () => {
     const folder = await temporaryFolder();
     expect(await Bun.file(GAME).text()).toMatch(/hedgerow dev +#/);
-    const port = freePortRange(6);
-    const ports = ["--http-port", `${port}`, "--peer-port", `${port + 3}`];
-    startProcess(["dev", ...ports, "--lease", "60s"], folder);
-    const service = await startService(
-      folder,
-      `http://127.0.0.1:${port}`,
-      await copyWithLongTurns(folder),
-    );
+    const [url] = await startDev(folder, PROGRAM, ["--lease", "60s"]);
+    const service = await startService(folder, url, await copyWithLongTurns(folder));
     const [x, o] = [await openSide(service.port, "X"), await openSide(service.port, "O")];
     const both = [x, o];
 

@@ -22,7 +22,9 @@ async function startPods() {
   const sessions = new Set<ServerHttp2Session>();
   const server = createServer({ settings: { maxHeaderListSize: 4_000 } });
   server.on("session", (session: ServerHttp2Session) => {
-    sessions.add(session.on("close", () => sessions.delete(session)));
+    // The nodes' checks of the application connect too, but send nothing.
+    session.on("remoteSettings", () => sessions.add(session));
+    session.on("close", () => sessions.delete(session));
     atEnd(() => session.destroy());
   });
   server.on("stream", (stream: ServerHttp2Stream) =>

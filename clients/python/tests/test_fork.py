@@ -77,6 +77,27 @@ if is_child():
     assert output_of(source, node.url.replace("127.0.0.1", "localhost")) == ["unavailable"]
 
 
+def test_a_childs_calls_share_a_lookup_that_hangs_and_work_after_its_end(node: Node) -> None:
+    source = """
+import socket, threading
+cluster = hedgerow.connect(url, timeout=600)
+cluster.put("slow-lookup", "parent")
+look_up, lookups, may_end = socket.getaddrinfo, [], threading.Event()
+def hang(*arguments, **options):
+    lookups.append(arguments)
+    may_end.wait()
+    return look_up(*arguments, **options)
+if is_child():
+    socket.getaddrinfo = hang
+    for _ in range(5):
+        print_error(lambda: cluster.get("slow-lookup", timeout=0.3))
+    print(len(lookups))
+    may_end.set()
+    print(len(cluster.history("slow-lookup")))
+"""
+    assert output_of(source, node.url.replace("127.0.0.1", "localhost")) == ["timeout"] * 5 + ["1", "1"]
+
+
 def test_a_child_releases_only_its_own_claims_and_cannot_read_its_parents_mirror(node: Node) -> None:
     source = """
 cluster = hedgerow.connect(url, timeout=600)

@@ -17,9 +17,13 @@ from .._runtime.threads import start_native_thread, unpatched
 from .._runtime.timers import time_limit
 
 _Result = TypeVar("_Result")
+_Lookup = asyncio.Future[list[Any] | Exception]
 
 _READ_BYTES = 256 * 1024
 _MAX_HEAD_BYTES = 64 * 1024
+
+_lookups: dict[tuple[asyncio.AbstractEventLoop, str, int], _Lookup] = {}
+"""The lookups in progress, by loop, host and port."""
 
 
 @dataclass(frozen=True)
@@ -146,31 +150,45 @@ class ClientSocket:
 
 
 async def _resolve(host: str, port: int) -> list[Any]:
-    look_up: Callable[[], list[Any]] = partial(unpatched("socket", "getaddrinfo"), host, port, type=socket.SOCK_STREAM)
     try:
         ipaddress.ip_address(host)
     except ValueError:
         with suppress(RuntimeError):  # no thread starts at the program's exit, when the client releases its locks
-            return await _call_on_thread(look_up)
-    return look_up()
+            outcome = await asyncio.shield(_shared_lookup(host, port))
+            if isinstance(outcome, Exception):
+                raise outcome from None
+            return outcome
+    return _look_up(host, port)
 
 
-async def _call_on_thread(function: Callable[[], _Result]) -> _Result:
-    """Avoids the loop's executor. Under gevent it has greenlets, whose results do not wake the loop in Python 3.14."""
-    loop, ended = asyncio.get_running_loop(), asyncio.Event()
-    results: list[_Result] = []
-    errors: list[Exception] = []
+def _look_up(host: str, port: int) -> list[Any]:
+    return list(unpatched("socket", "getaddrinfo")(host, port, type=socket.SOCK_STREAM))
 
-    def call() -> None:
+
+def _shared_lookup(host: str, port: int) -> _Lookup:
+    """Starts a lookup on a thread, unless one is in progress. So a silent name server gets no thread for each retry.
+
+    The loop's executor would not do: under gevent it has greenlets, whose results do not wake the loop in Python 3.14.
+    """
+    loop = asyncio.get_running_loop()
+    key = (loop, host, port)
+    if (running := _lookups.get(key)) is not None:
+        return running
+    lookup = _lookups[key] = loop.create_future()
+
+    def run() -> None:
+        outcome: list[Any] | Exception
         try:
-            results.append(function())
+            outcome = _look_up(host, port)
         except Exception as error:
-            errors.append(error)
+            outcome = error
+        del _lookups[key]
         with suppress(RuntimeError):  # the loop has closed
-            loop.call_soon_threadsafe(ended.set)
+            loop.call_soon_threadsafe(lookup.set_result, outcome)
 
-    start_native_thread("hedgerow-lookup", call)
-    await ended.wait()
-    if errors:
-        raise errors[0]
-    return results[0]
+    try:
+        start_native_thread("hedgerow-lookup", run)
+    except RuntimeError:
+        del _lookups[key]
+        raise
+    return lookup

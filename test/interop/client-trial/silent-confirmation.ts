@@ -7,7 +7,7 @@ import type { Scene } from "./races.ts";
 
 /** Over an eighth of the drivers' leases, so a renewal must confirm the grant. Below the timeout of its request. */
 const GRANT_DELAY_MS = 7_000;
-/** The first request times out 2 s before this, since a client keeps the end of a wait for another. The grant must come earlier. */
+/** A client's first request for the claim times out 2 s before the wait ends. The delayed grant must arrive before that. */
 const WAIT_LIMIT_MS = 11_000;
 /** Time for the driver's pipes, and in an untimed run for a busy machine. A client that awaits its release needs over 10 s. */
 const MARGIN_MS = TIMED ? 250 : 5_000;

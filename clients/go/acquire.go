@@ -2,7 +2,10 @@ package hedgerow
 
 import (
 	"context"
+	"crypto/rand"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -18,8 +21,30 @@ const (
 )
 
 // requestGrant asks a node for a lock or permit once. The node may wait for p.wait. waited keeps the caller's position
-// in the queue, and waitID names the request for cancelWait.
-type requestGrant func(ctx context.Context, p policy, waited time.Duration, waitID string) (grant, error)
+// in the queue.
+type requestGrant func(ctx context.Context, p policy, waited time.Duration, ids waitIDs) (grant, error)
+
+// waitIDs connects the requests of one wait.
+type waitIDs struct {
+	// Names the request for cancelWait.
+	current string
+	// Names the request that follows if this one's wait elapses. The leader reserves its position. Nil: none follows.
+	next *string
+}
+
+// advance returns the ids of the next request.
+func (ids waitIDs) advance(isLast bool) waitIDs {
+	var advanced waitIDs
+	if ids.next != nil {
+		advanced.current = *ids.next
+	} else {
+		advanced.current = rand.Text()
+	}
+	if !isLast {
+		advanced.next = proto.String(rand.Text())
+	}
+	return advanced
+}
 
 // acquire returns a confirmed claim. If waits is false, it makes one request.
 func (c *Client) acquire(ctx context.Context, what string, waits bool, request requestGrant) (*claim, error) {
@@ -41,7 +66,8 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 func (c *Client) acquireAtOnce(ctx context.Context, what string, request requestGrant) (*claim, error) {
 	confirming, cancel := withDefaultTimeout(ctx, c.timeout)
 	defer cancel()
-	granted, err := c.awaitGrant(ctx, what, func(requestCtx context.Context, waitID string) (grant, error) {
+	ids := waitIDs{current: rand.Text()}
+	granted, err := c.awaitGrant(ctx, what, ids.current, func(requestCtx context.Context) (grant, error) {
 		if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
 			var cancel context.CancelFunc
 			requestCtx, cancel = context.WithDeadline(requestCtx, deadline)
@@ -51,7 +77,7 @@ func (c *Client) acquireAtOnce(ctx context.Context, what string, request request
 		if len(c.endpoints) > 1 {
 			p.firstAttemptTime /= 2
 		}
-		return request(requestCtx, p, 0, waitID)
+		return request(requestCtx, p, 0, ids)
 	})
 	if err != nil {
 		return nil, err
@@ -69,8 +95,11 @@ func (c *Client) acquireWaiting(ctx context.Context, what string, request reques
 	}
 	defer unlock()
 	failures := waitFailures{client: c, what: what, respondBy: time.Now().Add(c.timeout)}
+	var ids waitIDs
 	for !hasEnded(ctx) {
-		held, err := c.waitForClaim(ctx, what, since, request)
+		wait, isLast := nextWait(ctx)
+		ids = ids.advance(isLast)
+		held, err := c.waitForClaim(ctx, what, since, wait, ids, request)
 		if err == nil {
 			return held, nil
 		}
@@ -92,20 +121,28 @@ func (c *Client) acquireWaiting(ctx context.Context, what string, request reques
 	return nil, contextError(ctx, what, failures.last)
 }
 
-// waitForClaim makes one request that waits at the node, and confirms its grant. The caller has waited since this time.
-func (c *Client) waitForClaim(ctx context.Context, what string, since time.Time, request requestGrant) (*claim, error) {
-	wait := maxWait
-	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-		remaining := time.Until(deadline)
-		if remaining > maxWait {
-			remaining -= lastWait
-		}
-		wait = min(wait, max(remaining, 0)+time.Millisecond) // never 0, which would mean not to wait
+// nextWait returns how long the next request may wait at the node, and whether that uses up the time of ctx.
+func nextWait(ctx context.Context) (wait time.Duration, isLast bool) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		return maxWait, false
 	}
-	granted, err := c.awaitGrant(ctx, what, func(requestCtx context.Context, waitID string) (grant, error) {
+	remaining := time.Until(deadline)
+	isLast = remaining <= maxWait
+	if !isLast {
+		remaining -= lastWait
+	}
+	return min(maxWait, max(remaining, 0)+time.Millisecond), isLast // never 0, which would mean not to wait
+}
+
+// waitForClaim makes one request that waits at the node, and confirms its grant. The caller has waited since this time.
+func (c *Client) waitForClaim(
+	ctx context.Context, what string, since time.Time, wait time.Duration, ids waitIDs, request requestGrant,
+) (*claim, error) {
+	granted, err := c.awaitGrant(ctx, what, ids.current, func(requestCtx context.Context) (grant, error) {
 		requestCtx, cancel := context.WithTimeout(requestCtx, wait+responseTimeout)
 		defer cancel()
-		return request(requestCtx, policy{what: what, writes: true, wait: wait}, time.Since(since), waitID)
+		return request(requestCtx, policy{what: what, writes: true, wait: wait}, time.Since(since), ids)
 	})
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package hedgerow
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"time"
 
@@ -40,17 +39,17 @@ type grantResponse struct {
 }
 
 // sendRequest sends a grantRequest to a node, and waits for the response.
-type sendRequest func(ctx context.Context, waitID string) (grant, error)
+type sendRequest func(ctx context.Context) (grant, error)
 
 // awaitGrant makes a request. If ctx ends first, the node ends the wait, and a grant that was already sent is released.
-func (c *Client) awaitGrant(ctx context.Context, what string, send sendRequest) (grant, error) {
+func (c *Client) awaitGrant(ctx context.Context, what, waitID string, send sendRequest) (grant, error) {
 	if ctx.Err() != nil {
 		return grant{}, contextError(ctx, what, nil)
 	}
 	if !c.waits.enter() {
 		return grant{}, closedError()
 	}
-	r := &grantRequest{client: c, what: what, waitID: rand.Text(), responses: make(chan grantResponse), abandoned: make(chan struct{})}
+	r := &grantRequest{client: c, what: what, waitID: waitID, responses: make(chan grantResponse), abandoned: make(chan struct{})}
 	r.ctx, r.abort = context.WithCancel(context.WithValue(context.WithoutCancel(ctx), abandonedKey{}, r.abandoned))
 	go func() {
 		defer c.waits.leave()
@@ -66,7 +65,7 @@ func (c *Client) awaitGrant(ctx context.Context, what string, send sendRequest) 
 // run passes the response to the caller. If the caller has gone, it releases the response's grant.
 func (r *grantRequest) run(send sendRequest) {
 	defer r.abort()
-	granted, err := send(r.ctx, r.waitID)
+	granted, err := send(r.ctx)
 	select {
 	case r.responses <- grantResponse{granted, err}:
 	case <-r.abandoned:

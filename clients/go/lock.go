@@ -70,11 +70,11 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 	// All requests until a grant have the same id, so a retry gets the grant of a lost response.
 	acquisitionID := rand.Text()
 
-	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration, waitID string) (grant, error) {
+	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration, ids waitIDs) (grant, error) {
 		sentAt := time.Now()
 		response, err := call(ctx, c, p, api.AcquireLock, &pb.AcquireLockRequest{
 			Name: name, LeaseMs: leaseMs, Label: &settings.label, Wait: durationpb.New(p.wait), Waited: durationpb.New(waited),
-			WaitId: &waitID, AcquisitionId: proto.String(acquisitionID),
+			WaitId: &ids.current, NextWaitId: ids.next, AcquisitionId: proto.String(acquisitionID),
 		})
 		if err == nil {
 			acquisitionID = rand.Text()

@@ -90,11 +90,11 @@ func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOpti
 	// A retry keeps the hold, and so gets the permit of a lost response.
 	nextHold := rand.Text()
 
-	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration, waitID string) (grant, error) {
+	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration, ids waitIDs) (grant, error) {
 		hold, sentAt := nextHold, time.Now()
 		response, err := call(ctx, c, p, api.AcquireSemaphore, &pb.AcquireSemaphoreRequest{
 			Name: s.name, Limit: limit, Owner: settings.owner, Hold: hold, Wait: durationpb.New(p.wait), Waited: durationpb.New(waited),
-			WaitId: &waitID,
+			WaitId: &ids.current, NextWaitId: ids.next,
 		})
 		if err == nil || endsHold(asError(err)) {
 			nextHold = rand.Text()

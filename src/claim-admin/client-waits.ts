@@ -1,5 +1,6 @@
-import { HedgerowError, usageError } from "../errors.ts";
+import { HedgerowError } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import { checkWaitId } from "../lease/wait-ids.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
@@ -7,7 +8,6 @@ import type { CallOptions } from "../runtime/runtime.ts";
 
 const { forwardCancelWait } = ClaimService.method;
 
-const MAX_ID_LENGTH = 64;
 /** Maximum number of canceled ids to remember. */
 const MAX_CANCELED = 10_000;
 const FORWARD_TIMEOUT_MS = 1_000;
@@ -56,13 +56,13 @@ export class ClientWaits {
   /** Throws `invalid_argument` for an invalid id, and `canceled` if its cancellation has arrived. */
   check(id: string): void {
     if (id === "") return;
-    checkId(id);
+    checkWaitId(id);
     if (this.#canceled.has(id)) throw canceledError();
   }
 
   /** Behind a load balancer the call may wait at another node. A node that misses the cancellation continues to wait. */
   async cancel(id: string): Promise<void> {
-    checkId(id);
+    checkWaitId(id);
     if (this.#cancelHere(id)) return;
     const options = { timeoutMs: FORWARD_TIMEOUT_MS };
     const forward = (node: Address) =>
@@ -77,11 +77,6 @@ export class ClientWaits {
     for (const controller of calls ?? []) controller.abort(canceledError());
     return calls !== undefined;
   }
-}
-
-function checkId(id: string): void {
-  if (id === "" || id.length > MAX_ID_LENGTH)
-    throw usageError(`wait_id must have 1 to ${MAX_ID_LENGTH} characters: give a UUID`);
 }
 
 function canceledError(): HedgerowError {

@@ -37,13 +37,14 @@ export class Acquisition {
   readonly #lease: Lease;
   readonly #result = Promise.withResolvers<HeldLock>();
   readonly held = this.#result.promise;
-  /** Resolves after the first read of the row. */
+  /** Resolves after the first read of the row, or when that read must wait for the waiters ahead. */
   readonly #firstRead = Promise.withResolvers<void>();
   /** Aborts when the waiter leaves the queue. */
   readonly #left = new AbortController();
   /** Fencing token of the leader that knows this waiter. */
   #leader = 0;
   #asked = 0;
+  #reportedCallers = 0;
   #isNotified = false;
   #nextAsk: Timer | null = null;
   #nextPoll: Timer | null = null;
@@ -67,7 +68,7 @@ export class Acquisition {
     return this.options.contender;
   }
 
-  /** Starts to wait. Resolves after the first read of the lock's row. */
+  /** Starts to wait. Resolves after the first read of the lock's row, or as soon as other waiters are ahead. */
   start(): Promise<void> {
     const { directory } = this.options;
     this.#unlisten = directory.onChange(() => {
@@ -92,25 +93,39 @@ export class Acquisition {
   /** Called when the number of callers behind this one has changed. */
   reportCallers(): void {
     if (this.#asked === 0 || this.#left.signal.aborted) return;
-    const { clock, client } = this.options;
-    this.#nextReport ??= clock.schedule(REPORT_AFTER_MS, () => {
+    this.#nextReport ??= this.options.clock.schedule(REPORT_AFTER_MS, () => {
       this.#nextReport = null;
-      // After a notification, the leader would take another request to mean that the lock is not free.
-      if (!this.#isNotified) void client.enter(this.options, this.#left.signal);
+      this.#report();
     });
+  }
+
+  /** Called when an older caller has come, which reports the callers behind this one as its own. */
+  reportCallersNow(): void {
+    if (this.#reportedCallers > 0 && !this.#left.signal.aborted) this.#report();
+  }
+
+  #report(): void {
+    // After a notification, the leader would take another request to mean that the lock is not free.
+    if (!this.#isNotified) void this.#enter();
+  }
+
+  #enter(): ReturnType<LockQueueClient["enter"]> {
+    const { client, callersBehind } = this.options;
+    this.#reportedCallers = callersBehind();
+    return client.enter(this.options, this.#left.signal);
   }
 
   /**
    * Stops waiting. If the lock was acquired meanwhile, releases it and resolves to its token, else to null. Takes
-   * some seconds at most.
+   * some seconds at most. The waiter leaves the queue only after `reserving`.
    */
-  abandon(): Promise<number | null> {
-    this.#leave(0);
+  abandon(reserving: Promise<void> | null): Promise<number | null> {
+    this.#leave(0, reserving);
     return this.#lease.stop();
   }
 
   /** Leaves the queue in the background: the lock was acquired with `token`, or is not wanted any more (0). */
-  #leave(token: number): void {
+  #leave(token: number, after: Promise<void> | null = null): void {
     if (this.#left.signal.aborted) return;
     this.#left.abort(new HedgerowError("canceled", "the caller stopped waiting"));
     this.#nextAsk?.cancel();
@@ -118,15 +133,17 @@ export class Acquisition {
     this.#nextReport?.cancel();
     this.#unlisten?.();
     const { client, name, contender } = this.options;
-    if (this.#asked > 0) void client.leave(name, contender, token);
+    if (this.#asked === 0) return;
+    const leave = () => client.leave(name, contender, token);
+    void (after === null ? leave() : after.then(leave));
   }
 
   /** Asks the leader for the position now, then at the refresh interval. */
   async #ask(): Promise<void> {
-    const { clock, client } = this.options;
+    const { clock } = this.options;
     const asked = ++this.#asked;
     this.#nextAsk?.cancel();
-    const response = await client.enter(this.options, this.#left.signal);
+    const response = await this.#enter();
     if (this.#left.signal.aborted || asked !== this.#asked) return;
     this.#nextAsk = clock.schedule(REFRESH_MS, () => void this.#ask());
     // The first waiter needs no leader.
@@ -139,6 +156,7 @@ export class Acquisition {
     this.#lease.start();
     this.#nextPoll?.cancel();
     if (ahead === 0) this.#schedulePoll();
+    else this.#firstRead.resolve();
   }
 
   #schedulePoll(): void {

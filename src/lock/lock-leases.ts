@@ -6,6 +6,7 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
 import { RenewedClaims } from "../lease/renewed-claims.ts";
+import type { WaitIds } from "../lease/wait-ids.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { leaseTiming, reportedLeaseMs } from "../lease/timing.ts";
 import { releaseRow } from "../lease/unknown-outcomes.ts";
@@ -30,7 +31,7 @@ const MAX_RENEWED = 50_000;
 /** Milliseconds that a canceled call waits for the release of its lock. Clients abort it after that time. */
 const RELEASE_AT_CANCEL_MS = 1_000;
 
-export interface AcquireOptions extends CallOptions {
+export interface AcquireOptions extends CallOptions, WaitIds {
   /** Milliseconds that the caller has already waited. The caller gets its queue position back. Default 0. */
   readonly waitedMs?: number | undefined;
 }
@@ -42,7 +43,7 @@ export interface NamedLock {
   tryAcquire(options?: CallOptions): Promise<HeldLock>;
 }
 
-export interface LockLeaseRequest extends LockOptions, AcquisitionCall {
+export interface LockLeaseRequest extends LockOptions, AcquisitionCall, WaitIds {
   readonly leaseMs: number;
 }
 
@@ -268,13 +269,13 @@ export class LockLeases {
   }
 
   async #take(request: LockLeaseRequest, call: CallOptions): Promise<LockGrant | HeldLock> {
-    const { name, waitMs, waitedMs } = request;
+    const { name, waitMs, waitedMs, waitId, nextWaitId } = request;
     const { source, abandoned } = this;
     const terms = source.termsOf(name, request);
     try {
       if (isTry(request)) return await source.tryAcquire(terms, call);
       return await acquireWithin(waitMs, call, (timeoutMs) =>
-        source.acquire(terms, { ...call, timeoutMs, waitedMs }),
+        source.acquire(terms, { ...call, timeoutMs, waitedMs, waitId, nextWaitId }),
       );
     } catch (error) {
       // A closing client waits for this response, and then expects a free lock.

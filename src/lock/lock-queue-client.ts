@@ -12,7 +12,8 @@ import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_LOCKS, type RequestFields } from "./lock-queue-server.ts";
 
-const { awaitLock, findLockQueues, leaveLock, lockReleased, locksReleased } = ClaimService.method;
+const { awaitLock, findLockQueues, leaveLock, lockReleased, locksReleased, reservePositions } =
+  ClaimService.method;
 
 /** Milliseconds that a new waiter tries to enter the queue before it reads the lock without a position. */
 const ENTER_TIMEOUT_MS = 1_000;
@@ -23,6 +24,8 @@ const REPORT_TIMEOUT_MS = 2_000;
 const ATTEMPT_TIMEOUT_MS = 500;
 /** Milliseconds that a caller waits to learn whether a lock has waiters. Afterwards it queues. */
 const FIND_TIMEOUT_MS = 250;
+/** Milliseconds that the end of a client's call waits for its reservation. */
+const RESERVE_TIMEOUT_MS = 250;
 /** A lost message does not delay the next ones. Under load the messages still have many locks each. */
 const BATCH_LIMITS = { pending: 4, size: MAX_LOCKS };
 
@@ -33,6 +36,8 @@ export interface QueueRequest {
   readonly contender: string;
   /** Start of the wait, by the clock's `now`. */
   readonly since: number;
+  /** See `WaitIds`. */
+  readonly waitId: string | undefined;
   /** Number of callers that wait behind this one on its node. */
   readonly callersBehind: () => number;
 }
@@ -40,6 +45,11 @@ export interface QueueRequest {
 interface QueueQuery {
   readonly name: string;
   readonly resolve: (mayHaveWaiters: boolean) => void;
+}
+
+interface PendingReservation extends Pick<QueueRequest, "name" | "since"> {
+  readonly waitId: string;
+  readonly resolve: () => void;
 }
 
 interface ReleaseReport {
@@ -54,6 +64,7 @@ export class LockQueueClient {
   /** The reports in progress. */
   readonly notices = new PendingNotices();
   readonly #queries: TickBatcher<QueueQuery>;
+  readonly #reservations: TickBatcher<PendingReservation>;
   readonly #releases: TickBatcher<ReleaseReport>;
   /** Fencing token of the last leader that lacked the methods for many locks. */
   #olderLeader: number | null = null;
@@ -61,6 +72,7 @@ export class LockQueueClient {
   constructor(private readonly options: LeaderAccess) {
     const { clock } = options.runtime;
     this.#queries = new TickBatcher(clock, BATCH_LIMITS, (batch) => this.#findQueues(batch));
+    this.#reservations = new TickBatcher(clock, BATCH_LIMITS, (batch) => this.#reserveAll(batch));
     this.#releases = new TickBatcher(clock, BATCH_LIMITS, (batch) => this.#reportReleases(batch));
   }
 
@@ -77,17 +89,22 @@ export class LockQueueClient {
    * null if this fails, within a second.
    */
   enter(
-    { name, contender, since, callersBehind }: QueueRequest,
+    { name, contender, since, waitId, callersBehind }: QueueRequest,
     signal: AbortSignal,
   ): Promise<LeaderReply<typeof AwaitLockResponseSchema> | null> {
-    const { self: member, runtime } = this.options;
+    const { self: member } = this.options;
     // Created for each attempt, since the waiting time grows.
     const request = () => {
-      const waitedMs = Math.round(Math.max(0, runtime.clock.now() - since));
-      return { name, contender, member, waitedMs, callersBehind: callersBehind() };
+      const waitedMs = this.#waitedMs(since);
+      return { name, contender, member, waitedMs, waitId, callersBehind: callersBehind() };
     };
     const limits = { timeoutMs: ENTER_TIMEOUT_MS, signal };
     return this.#ask(awaitLock, request, limits, ENTER_ATTEMPTS);
+  }
+
+  /** Reserves a position for a client's next call, which has `waitId`. Resolves also after a failure. */
+  reserve(name: string, waitId: string, since: number): Promise<void> {
+    return new Promise((resolve) => this.#reservations.add({ name, waitId, since, resolve }));
   }
 
   /**
@@ -123,6 +140,24 @@ export class LockQueueClient {
     const response = await this.#ask(findLockQueues, request, { timeoutMs: FIND_TIMEOUT_MS }, 1);
     const queued = response && new Set(response.reply.names);
     for (const { name, resolve } of batch) resolve(queued?.has(name) ?? true);
+  }
+
+  async #reserveAll(batch: readonly PendingReservation[]): Promise<void> {
+    const request = () => ({
+      member: this.options.self,
+      reservations: batch.map(({ name, waitId, since }) => ({
+        name,
+        waitId,
+        waitedMs: this.#waitedMs(since),
+      })),
+    });
+    if (this.#hasCurrentLeader())
+      await this.#ask(reservePositions, request, { timeoutMs: RESERVE_TIMEOUT_MS }, 1);
+    for (const { resolve } of batch) resolve();
+  }
+
+  #waitedMs(since: number): number {
+    return Math.round(Math.max(0, this.options.runtime.clock.now() - since));
   }
 
   async #reportReleases(batch: readonly ReleaseReport[]): Promise<void> {
@@ -168,7 +203,9 @@ export class LockQueueClient {
       const rules = { attempts, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS };
       return await askLeader(this.options, operation, method, request, rules);
     } catch (error) {
-      if (HedgerowError.is(error, "not_found", "not_supported")) this.#olderLeader = leader;
+      // A leader that lacks reservations may still have the methods for many locks.
+      const isUnknown = HedgerowError.is(error, "not_found", "not_supported");
+      if (isUnknown && method.name !== reservePositions.name) this.#olderLeader = leader;
       const fields = { method: method.name, ...errorFields(error) };
       if (fields.code !== "canceled") logger.debug("cannot reach the lock queues", fields);
       return null;

@@ -5,9 +5,11 @@ import {
   type FindLockQueuesRequest,
   type LeaveLockRequest,
   type LockReleasedRequest,
+  type ReservePositionsRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
 import { checkName } from "../limits.ts";
 import { callNode, type LeaderAccess, notLeaderError } from "../leader/call-leader.ts";
+import { checkWaitId, RESERVATION_MS } from "../lease/wait-ids.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { Timer } from "../runtime/runtime.ts";
 
@@ -48,6 +50,7 @@ export class LockQueueServer {
     member,
     waitedMs,
     callersBehind,
+    waitId,
   }: RequestFields<AwaitLockRequest>): {
     ahead: number;
   } {
@@ -56,13 +59,29 @@ export class LockQueueServer {
     this.#checkLeads(name);
     const now = this.options.runtime.clock.now();
     this.#sweep(now);
-    const queue = this.#queues.get(name) ?? new LockQueue(name, this.options, this.#total);
-    if (this.#total.waiting >= MAX_WAITERS && !queue.has(contender)) {
+    if (this.#total.waiting >= MAX_WAITERS && this.#queues.get(name)?.has(contender) !== true) {
       const message = `${MAX_WAITERS} wait for locks already: try again later`;
       throw new HedgerowError("overloaded", message);
     }
-    this.#queues.set(name, queue);
-    return { ahead: queue.enter({ contender, member, since: now - waitedMs }, callersBehind, now) };
+    const waiter = { contender, member, since: now - waitedMs };
+    return { ahead: this.#queueOf(name).enter(waiter, callersBehind, now, waitId) };
+  }
+
+  /** Reserves positions, as far as the queues have capacity. Throws `not_leader`. */
+  serveReserve({
+    reservations,
+    member,
+  }: RequestFields<ReservePositionsRequest>): Record<string, never> {
+    checkLockCount(reservations);
+    checkName(member, "member");
+    const now = this.options.runtime.clock.now();
+    for (const { name, waitId, waitedMs } of reservations) {
+      checkWaitId(waitId);
+      this.#checkLeads(name);
+      if (this.#total.waiting >= MAX_WAITERS) break;
+      this.#queueOf(name).reserve({ contender: waitId, member, since: now - waitedMs }, now);
+    }
+    return {};
   }
 
   /** Returns the names that have waiters. Throws `not_leader`. */
@@ -109,6 +128,12 @@ export class LockQueueServer {
     for (const queue of this.#queues.values()) queue.close();
     this.#queues.clear();
     this.#total = { waiting: 0 };
+  }
+
+  #queueOf(name: string): LockQueue {
+    const queue = this.#queues.get(name) ?? new LockQueue(name, this.options, this.#total);
+    this.#queues.set(name, queue);
+    return queue;
   }
 
   #checkLeads(name: string): void {
@@ -159,6 +184,8 @@ interface QueueEntry extends LockWaiter {
   callersBehind: number;
   /** Whether the waiter was notified that the lock is free, and has neither taken it nor asked again. */
   notified: boolean;
+  /** Removes a reservation, whose `contender` is the id of a client's next call; null for a waiter. */
+  readonly expiry: Timer | null;
 }
 
 /**
@@ -191,21 +218,21 @@ export class LockQueue {
 
   /** Number of the waiters, and of the callers behind them on their nodes. */
   get callers(): number {
-    const count = this.#entries.reduce((sum, { callersBehind }) => sum + 1 + callersBehind, 0);
+    const count = this.#waiters.reduce((sum, { callersBehind }) => sum + 1 + callersBehind, 0);
     return Math.min(count, 2 ** 32 - 1); // reported as a uint32
   }
 
   /** The first `count` waiters. */
   first(count: number): readonly LockWaiter[] {
-    return this.#entries.slice(0, count);
+    return this.#waiters.slice(0, count);
   }
 
   has(contender: string): boolean {
     return this.#entries.some((entry) => entry.contender === contender);
   }
 
-  /** Enters a waiter or keeps its position. Returns the number of waiters ahead. */
-  enter(waiter: LockWaiter, callersBehind: number, now: number): number {
+  /** Enters a waiter or keeps its position. Ends the reservation for `waitId`. Returns the number of waiters ahead. */
+  enter(waiter: LockWaiter, callersBehind: number, now: number, waitId?: string): number {
     this.seenAt = now;
     const known = this.#entries.findIndex(({ contender }) => contender === waiter.contender);
     const entry = this.#entries[known];
@@ -217,20 +244,24 @@ export class LockQueue {
       entry.callersBehind = callersBehind;
       return known;
     }
-    const at = this.#entries.findLastIndex(({ since }) => since <= waiter.since) + 1;
-    this.#entries.splice(at, 0, { ...waiter, callersBehind, seenAt: now, notified: false });
-    this.total.waiting++;
-    this.#notifyHolder();
-    return at;
+    const added = { ...waiter, callersBehind, seenAt: now, notified: false, expiry: null };
+    this.#insert(added);
+    this.#remove(({ contender, expiry }) => expiry !== null && contender === waitId);
+    return this.#entries.indexOf(added);
   }
 
-  /** Removes a waiter. If it was notified that the lock is free, the next waiter is notified at once. */
-  leave(contender: string): void {
-    const at = this.#entries.findIndex((entry) => entry.contender === contender);
-    const [left] = at < 0 ? [] : this.#entries.splice(at, 1);
-    if (left !== undefined) this.total.waiting--;
-    if (left?.notified === true) this.#notifyNext();
+  /** Keeps a position for a client's next call. The reservation counts as a waiter that does not take the lock. */
+  reserve(waiter: LockWaiter, now: number): void {
+    this.seenAt = now;
+    const expire = () => this.#remove((entry) => entry.expiry === expiry);
+    const expiry: Timer = this.access.runtime.clock.schedule(RESERVATION_MS, expire);
+    this.#insert({ ...waiter, callersBehind: 0, seenAt: now, notified: false, expiry });
     this.#notifyHolder();
+  }
+
+  /** Removes a waiter, but no reservation: a holder takes that for a waiter that has left. */
+  leave(contender: string): void {
+    this.#remove((entry) => entry.expiry === null && entry.contender === contender);
   }
 
   /** Records that the lock was acquired. Messages can overtake each other, so its release may be known already. */
@@ -263,6 +294,28 @@ export class LockQueue {
     this.#handoverTimer?.cancel();
     this.#freed = null;
     this.#holder = null;
+    for (const { expiry } of this.#entries) expiry?.cancel();
+  }
+
+  /** The entries without reservations. */
+  get #waiters(): QueueEntry[] {
+    return this.#entries.filter(({ expiry }) => expiry === null);
+  }
+
+  #insert(entry: QueueEntry): void {
+    const at = this.#entries.findLastIndex(({ since }) => since <= entry.since) + 1;
+    this.#entries.splice(at, 0, entry);
+    this.total.waiting++;
+  }
+
+  /** Removes the first matching entry. If it was notified that the lock is free, the next waiter is notified at once. */
+  #remove(matches: (entry: QueueEntry) => boolean): void {
+    const at = this.#entries.findIndex(matches);
+    const [left] = at < 0 ? [] : this.#entries.splice(at, 1);
+    if (left !== undefined) this.total.waiting--;
+    left?.expiry?.cancel();
+    if (left?.notified === true) this.#notifyNext();
+    this.#notifyHolder();
   }
 
   /** Gives the notified waiter time to take the lock. */
@@ -283,6 +336,7 @@ export class LockQueue {
     }
     waiter.notified = true;
     this.#awaitHandover();
+    if (waiter.expiry !== null) return;
     void notifyWaiter(this.access, this.name, waiter, freed).then((waits) => {
       if (!waits) this.leave(waiter.contender);
     });
@@ -294,7 +348,8 @@ export class LockQueue {
     if (next === undefined || holder === null || holder.reportedNext === next.contender) return;
     holder.reportedNext = next.contender;
     const { access, name } = this;
-    const request = { name, token: BigInt(this.#newest), ...next };
+    const { contender, member } = next;
+    const request = { name, token: BigInt(this.#newest), contender, member };
     const limits = { timeoutMs: HANDOVER_MS };
     callNode(access, holder.member, lockNext, request, limits).catch((thrown: unknown) => {
       const error = messageOf(thrown);

@@ -31,6 +31,7 @@ import {
 } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
 import { writerOf } from "../lease/lock-holder.ts";
+import { LocalWaiters } from "./local-waiters.ts";
 import { type AcquireOptions, LockLeases, type NamedLock } from "./lock-leases.ts";
 import { LockQueueClient } from "./lock-queue-client.ts";
 import {
@@ -42,7 +43,6 @@ import {
 } from "./lock-queue-server.ts";
 import type { LocksOptions } from "./locks-options.ts";
 import { ReleasedLocks } from "./released-locks.ts";
-import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 
 const {
   awaitLock,
@@ -53,6 +53,7 @@ const {
   lockNext,
   lockTurn,
   passLock,
+  reservePositions,
 } = ClaimService.method;
 
 const TRY_TIMEOUT_MS = 10_000;
@@ -79,6 +80,7 @@ export class Locks {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     serve(awaitLock, async (request) => this.queues.serveAwait(request)),
+    serve(reservePositions, async (request) => this.queues.serveReserve(request)),
     serve(leaveLock, async (request) => this.queues.serveLeave(request)),
     serve(findLockQueues, async (request) => this.queues.serveFind(request)),
     serve(lockReleased, async (request) => this.#serveReleased([request])),
@@ -93,11 +95,9 @@ export class Locks {
   readonly leases: LockLeases;
   readonly #client: LockQueueClient;
   readonly #free: FreeLocks;
-  readonly #mutexes = new KeyedMutex();
+  readonly #waiters = new LocalWaiters();
   /** Held locks by name. */
   readonly #held = new Map<string, HeldLock>();
-  /** This node's first waiter for each lock, by the lock's name. */
-  readonly #acquisitions = new Map<string, Acquisition>();
   /** Leases that are ending in the background. A stopping node waits for them: they have their own time limit. */
   readonly #ending = new Set<Promise<void>>();
   readonly #abandoned: AbandonedLocks;
@@ -145,7 +145,7 @@ export class Locks {
 
   /** Number of held locks, and of callers that wait for a lock. */
   get stats(): { readonly held: number; readonly waiting: number } {
-    return { held: this.#held.size + this.leases.held, waiting: this.#mutexes.waiting };
+    return { held: this.#held.size + this.leases.held, waiting: this.#waiters.size };
   }
 
   /** Messages in progress that tell waiters and the leader of releases. */
@@ -218,10 +218,9 @@ export class Locks {
 
   /** Handles the message that a lock is free and a waiter of this node is next. */
   #serveLockTurn({ name, contender, token }: RequestFields<LockTurnRequest>): { waiting: boolean } {
-    const acquisition = this.#acquisitions.get(name);
-    const waiting = acquisition?.contender === contender;
-    if (waiting) acquisition.onLockFree(Number(token));
-    return { waiting };
+    const acquisition = this.#waiters.acquisitionOf(name, contender);
+    acquisition?.onLockFree(Number(token));
+    return { waiting: acquisition !== null };
   }
 
   /** Handles the message that a holder has given up a lock for a waiter of this node. */
@@ -230,8 +229,8 @@ export class Locks {
     contender,
     token,
   }: RequestFields<PassLockRequest>): Promise<{ taken: boolean }> {
-    const acquisition = this.#acquisitions.get(name);
-    if (acquisition?.contender !== contender) return { taken: false };
+    const acquisition = this.#waiters.acquisitionOf(name, contender);
+    if (acquisition === null) return { taken: false };
     const taken = await acquisition.takeOverFrom(Number(token));
     // The report ends the former holder's ephemeral keys. From here it leaves before the new holder's first call.
     if (taken) void this.#client.released(name, Number(token), contender);
@@ -264,51 +263,51 @@ export class Locks {
     accept: AcceptGrant<Held>,
   ): Promise<Held | HeldLock> {
     const { name } = terms;
-    const { runtime } = this.options;
-    const { clock, random } = runtime;
+    const { clock, random } = this.options.runtime;
     const since = clock.now() - (call.waitedMs ?? 0);
     using operation = new Operation(clock, quoted(name), call, Infinity, this.#stopped.signal);
     operation.check();
-    const mutex = this.#mutexes.take(name, operation);
-    if (mutex instanceof Promise) {
-      const report = () => this.#acquisitions.get(name)?.reportCallers();
-      report();
-      mutex.catch(report);
-    }
-    using _ = mutex instanceof Promise ? await mutex : mutex;
-    // A caller that has waited at this node expects other waiters.
-    const free =
-      mutex instanceof Promise
-        ? null
-        : await this.#free.acquire(terms, operation, accept).catch((error: unknown) => {
-            throw explainIfTimeout(error, NO_RESPONSE, error);
-          });
-    if (free !== null) return free;
-    const contender = random.id();
-    const acquisition = new Acquisition({
-      directory: this.options.directory,
-      clock,
-      client: this.#client,
-      name,
-      contender,
-      since,
-      callersBehind: () => this.#mutexes.waitingFor(name),
-      openLease: (contending) => this.#openLease(terms, contending),
-    });
-    this.#acquisitions.set(name, acquisition);
+    using waiter = this.#waiters.enter(name, since);
     try {
-      const read = () => operation.race(acquisition.start());
-      await this.#firstReads.run(operation, 0, read);
+      if (waiter.turn !== null) await operation.race(waiter.turn.promise);
+      // A caller that has met another at this node expects more waiters.
+      const free = waiter.isAlone
+        ? await this.#free.acquire(terms, operation, accept).catch((error: unknown) => {
+            throw explainIfTimeout(error, NO_RESPONSE, error);
+          })
+        : null;
+      if (free !== null) return free;
+      const acquisition = new Acquisition({
+        directory: this.options.directory,
+        clock,
+        client: this.#client,
+        name,
+        contender: random.id(),
+        since,
+        waitId: call.waitId,
+        callersBehind: () => this.#waiters.callersBehind(name, waiter),
+        openLease: (contending) => this.#openLease(terms, contending),
+      });
+      waiter.acquisition = acquisition;
+      await this.#firstReads.run(operation, 0, () => operation.race(acquisition.start()));
       return await operation.race(acquisition.held);
     } catch (error) {
-      this.#end(name, acquisition.abandon());
-      const { failure, hasMissed } = acquisition;
-      const other = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
-      const holder = this.#held.has(name) ? "this node holds the lock: release it first" : other;
-      throw explainIfTimeout(error, failure?.message ?? holder, failure ?? error);
-    } finally {
-      this.#acquisitions.delete(name);
+      const { acquisition } = waiter;
+      const nextWaitId = HedgerowError.is(error, "timeout") ? call.nextWaitId : undefined;
+      const reserving =
+        nextWaitId === undefined ? null : this.#client.reserve(name, nextWaitId, since);
+      if (acquisition !== null) this.#end(name, acquisition.abandon(reserving));
+      // The node's next caller starts only afterwards, since it would find no waiter ahead.
+      if (reserving !== null) await reserving;
+      throw acquisition === null ? error : this.#explainWait(error, name, acquisition);
     }
+  }
+
+  /** Adds to a timeout why the lock was not acquired. */
+  #explainWait(error: unknown, name: string, { failure, hasMissed }: Acquisition): unknown {
+    const other = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
+    const holder = this.#held.has(name) ? "this node holds the lock: release it first" : other;
+    return explainIfTimeout(error, failure?.message ?? holder, failure ?? error);
   }
 
   /** Returns null if the caller would have to queue. */
@@ -317,7 +316,7 @@ export class Locks {
     const { clock } = this.options.runtime;
     using operation = new Operation(clock, quoted(name), call, Infinity, this.#stopped.signal);
     operation.check();
-    if (this.#mutexes.isHeld(name)) return null;
+    if (this.#waiters.has(name)) return null;
     return await this.#free.acquire(terms, operation, (grant) => grant);
   }
 

@@ -1,3 +1,4 @@
+import type { WaitIds } from "../lease/wait-ids.ts";
 import { HeldClaim } from "../portable/held-claim.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 
@@ -10,7 +11,7 @@ export interface PermitClaim {
 }
 
 /** A request for a permit. */
-export interface PermitRequest extends PermitClaim {
+export interface PermitRequest extends PermitClaim, WaitIds {
   readonly limit: number;
   /** Whether the work continues when this process ends. */
   readonly detached: boolean;

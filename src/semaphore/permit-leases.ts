@@ -217,13 +217,14 @@ export class PermitLeases {
    * waiting.
    */
   async #take(
-    { limit, hold = "", waitMs, waitedMs }: LeaseRequest,
+    { limit, hold = "", waitMs, waitedMs, waitId, nextWaitId }: LeaseRequest,
     claim: PermitClaim,
     operation: Operation,
     mayQueue: boolean,
   ): Promise<number | null> {
     const waits = (waitMs ?? Infinity) > 0;
-    const wanted = { ...claim, limit, detached: true, waits: waits && mayQueue, waitedMs };
+    const position = { waitedMs, waitId, nextWaitId };
+    const wanted = { ...claim, limit, detached: true, waits: waits && mayQueue, ...position };
     const call = { timeoutMs: operation.remainingMs(), signal: operation.callerSignal };
     // The call of a broken connection may still withdraw the grant, so its retry must not use that grant yet.
     const key = `${claim.grant} ${keyOf(claim)}`;

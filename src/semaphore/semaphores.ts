@@ -2,6 +2,7 @@ import { errorFields, HedgerowError } from "../errors.ts";
 import {
   AcquirePermitResponse_Outcome as Outcome,
   ClaimService,
+  type ReleasePermitRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader, withStoreCause } from "../leader/call-leader.ts";
 import { explainIfTimeout } from "../portable/held-claim.ts";
@@ -43,6 +44,9 @@ export interface AcquirePermitOptions extends CallOptions {
   readonly owner?: string | undefined;
   readonly detached?: boolean | undefined;
 }
+
+/** The end of a request that has got no permit. */
+type Withdrawal = Pick<ReleasePermitRequest, "withdrawnBy" | "nextWaitId">;
 
 /** A handle for a semaphore. A handle has no state, so it never becomes stale. */
 export interface NamedSemaphore {
@@ -216,8 +220,9 @@ export class Semaphores {
         "other_limit",
         "claim_lost",
       );
+      const nextWaitId = HedgerowError.is(error, "timeout") ? wanted.nextWaitId : undefined;
       if (!local.asked || tookNothing) this.#permits.delete(local);
-      else void this.#releaseAtLeader(local, this.#options.self);
+      else void this.#releaseAtLeader(local, { withdrawnBy: this.#options.self, nextWaitId });
       throw withStoreCause(error, this.#options.leadership);
     }
   }
@@ -227,7 +232,7 @@ export class Semaphores {
     const wanted = local.request;
     const { runtime, self: holder } = this.#options;
     const { clock } = runtime;
-    const { grant, limit, waits: wait, detached } = wanted;
+    const { grant, limit, waits: wait, detached, waitId } = wanted;
     const startedAt = clock.now() - (wanted.waitedMs ?? 0);
     for (;;) {
       operation.check();
@@ -236,7 +241,7 @@ export class Semaphores {
         local.asked = true;
         const waitedMs = Math.floor(clock.now() - startedAt);
         const process = { holder, incarnation: BigInt(incarnation), detached };
-        return { claim: wanted, limit, wait, waitedMs, ...process };
+        return { claim: wanted, limit, wait, waitedMs, waitId, ...process };
       };
       const ask = () => askLeader(this.#options, operation, acquirePermit, request);
       const { reply, sentAt } = await this.#acquisitions.run(operation, 0, ask);
@@ -273,21 +278,21 @@ export class Semaphores {
 
   /**
    * Releases a permit. Resolves when the leader knows, or after a timeout, while the release continues in the
-   * background. `withdrawnBy`: see ReleasePermitRequest.
+   * background.
    */
-  #releaseAtLeader(local: LocalPermit, withdrawnBy = ""): Promise<void> {
-    local.leaving ??= this.#reportRelease(local.request, withdrawnBy).finally(() =>
+  #releaseAtLeader(local: LocalPermit, withdrawal?: Withdrawal): Promise<void> {
+    local.leaving ??= this.#reportRelease(local.request, withdrawal).finally(() =>
       this.#permits.delete(local),
     );
     return this.#within(RELEASE_TIMEOUT_MS, local.leaving);
   }
 
   /** Reports a release to the leader, until the leader must have revoked the permit by itself. Never rejects. */
-  async #reportRelease(claim: PermitClaim, withdrawnBy: string): Promise<void> {
+  async #reportRelease(claim: PermitClaim, withdrawal?: Withdrawal): Promise<void> {
     const { runtime, timing, logger, shutdown } = this.#options;
     using operation = new Operation(runtime.clock, "release", {}, timing.revokeAfterMs, shutdown);
     try {
-      const request = () => ({ claim, withdrawnBy });
+      const request = () => ({ claim, ...withdrawal });
       const report = () => askLeader(this.#options, operation, releasePermit, request);
       await this.#releases.run(operation, 0, report);
     } catch (error) {

@@ -274,7 +274,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 8_000,
       why: "Proxies end requests that are quiet for longer.",
       typescript: "grant-wait.ts LONGEST_WAIT_MS",
-      python: "_claims/claims.py _MAX_WAIT",
+      python: "_claims/claim_wait.py _MAX_WAIT",
       go: "maxWait",
     },
     {
@@ -282,7 +282,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       ms: 7_000,
       why: "The request before times out 5 s after its wait, which leaves 2 s for a new connection.",
       typescript: "grant-wait.ts LAST_WAIT_MS",
-      python: "_claims/claims.py _LAST_WAIT",
+      python: "_claims/claim_wait.py _LAST_WAIT",
       go: "lastWait",
     },
     {

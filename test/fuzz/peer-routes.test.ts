@@ -49,6 +49,7 @@ test("a message with a longer list than any node sends is rejected", () => {
     EraseOwnedActor: { key: "games/1", callers: many({ key: "key", id: "id" }) },
     ReleaseShards: { shards: many({ shard: 1, token: 1 }) },
     RenewPermits: { claims: many({ semaphore: "s", owner: "o", grant: "grant" }) },
+    ReservePositions: { member: address, reservations: many({ name: "name", waitId: "id" }) },
     FindLockQueues: { names: many("name") },
     RingAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },

@@ -6485,6 +6485,9 @@ type AcquireLockRequest struct {
 	// A new UUID for this acquisition, 16 to 64 characters. Send it in each call until one returns a token, and never
 	// again: two callers with the same id could both get the lock. Ignored in renewals, and by nodes before 0.9.0.
 	AcquisitionId *string `protobuf:"bytes,8,opt,name=acquisition_id,json=acquisitionId,proto3,oneof" json:"acquisition_id,omitempty"`
+	// If you will call again when `wait` has elapsed: the `wait_id` of that call. Later waiters then do not overtake you
+	// between the two calls, for up to half a second. Ignored by nodes before 0.11.0.
+	NextWaitId    *string `protobuf:"bytes,9,opt,name=next_wait_id,json=nextWaitId,proto3,oneof" json:"next_wait_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6571,6 +6574,13 @@ func (x *AcquireLockRequest) GetWaitId() string {
 func (x *AcquireLockRequest) GetAcquisitionId() string {
 	if x != nil && x.AcquisitionId != nil {
 		return *x.AcquisitionId
+	}
+	return ""
+}
+
+func (x *AcquireLockRequest) GetNextWaitId() string {
+	if x != nil && x.NextWaitId != nil {
+		return *x.NextWaitId
 	}
 	return ""
 }
@@ -6750,7 +6760,9 @@ type AcquireSemaphoreRequest struct {
 	// Time that you have already waited in earlier calls. The node restores your position in the queue.
 	Waited *durationpb.Duration `protobuf:"bytes,6,opt,name=waited,proto3" json:"waited,omitempty"`
 	// A new UUID for this call, with which CancelWait ends its wait. Maximum 64 characters.
-	WaitId        *string `protobuf:"bytes,7,opt,name=wait_id,json=waitId,proto3,oneof" json:"wait_id,omitempty"`
+	WaitId *string `protobuf:"bytes,7,opt,name=wait_id,json=waitId,proto3,oneof" json:"wait_id,omitempty"`
+	// See AcquireLockRequest.
+	NextWaitId    *string `protobuf:"bytes,8,opt,name=next_wait_id,json=nextWaitId,proto3,oneof" json:"next_wait_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6830,6 +6842,13 @@ func (x *AcquireSemaphoreRequest) GetWaited() *durationpb.Duration {
 func (x *AcquireSemaphoreRequest) GetWaitId() string {
 	if x != nil && x.WaitId != nil {
 		return *x.WaitId
+	}
+	return ""
+}
+
+func (x *AcquireSemaphoreRequest) GetNextWaitId() string {
+	if x != nil && x.NextWaitId != nil {
+		return *x.NextWaitId
 	}
 	return ""
 }
@@ -16861,7 +16880,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0fKeepHoldRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\"C\n" +
 	"\x10KeepHoldResponse\x12/\n" +
-	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"\xc9\x02\n" +
+	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"\x81\x03\n" +
 	"\x12AcquireLockRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\blease_ms\x18\x02 \x01(\rR\aleaseMs\x12-\n" +
@@ -16870,11 +16889,14 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06waited\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x19\n" +
 	"\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n" +
 	"\await_id\x18\a \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n" +
-	"\x0eacquisition_id\x18\b \x01(\tH\x02R\racquisitionId\x88\x01\x01B\b\n" +
+	"\x0eacquisition_id\x18\b \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12%\n" +
+	"\fnext_wait_id\x18\t \x01(\tH\x03R\n" +
+	"nextWaitId\x88\x01\x01B\b\n" +
 	"\x06_labelB\n" +
 	"\n" +
 	"\b_wait_idB\x11\n" +
-	"\x0f_acquisition_id\"\\\n" +
+	"\x0f_acquisition_idB\x0f\n" +
+	"\r_next_wait_id\"\\\n" +
 	"\x13AcquireLockResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12/\n" +
 	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\">\n" +
@@ -16882,7 +16904,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\"1\n" +
 	"\x13ReleaseLockResponse\x12\x1a\n" +
-	"\breleased\x18\x01 \x01(\bR\breleased\"\xf9\x01\n" +
+	"\breleased\x18\x01 \x01(\bR\breleased\"\xb1\x02\n" +
 	"\x17AcquireSemaphoreRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -16890,9 +16912,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x12\n" +
 	"\x04hold\x18\x05 \x01(\tR\x04hold\x121\n" +
 	"\x06waited\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n" +
-	"\await_id\x18\a \x01(\tH\x00R\x06waitId\x88\x01\x01B\n" +
+	"\await_id\x18\a \x01(\tH\x00R\x06waitId\x88\x01\x01\x12%\n" +
+	"\fnext_wait_id\x18\b \x01(\tH\x01R\n" +
+	"nextWaitId\x88\x01\x01B\n" +
 	"\n" +
-	"\b_wait_id\"a\n" +
+	"\b_wait_idB\x0f\n" +
+	"\r_next_wait_id\"a\n" +
 	"\x18AcquireSemaphoreResponse\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n" +
 	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"e\n" +

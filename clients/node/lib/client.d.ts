@@ -5182,6 +5182,13 @@ type AcquireLockRequest = Message<"hedgerow.v1.AcquireLockRequest"> & {
      * @generated from field: optional string acquisition_id = 8;
      */
     acquisitionId?: string | undefined;
+    /**
+     * If you will call again when `wait` has elapsed: the `wait_id` of that call. Later waiters then do not overtake you
+     * between the two calls, for up to half a second. Ignored by nodes before 0.11.0.
+     *
+     * @generated from field: optional string next_wait_id = 9;
+     */
+    nextWaitId?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AcquireLockRequest.
@@ -5300,6 +5307,12 @@ type AcquireSemaphoreRequest = Message<"hedgerow.v1.AcquireSemaphoreRequest"> & 
      * @generated from field: optional string wait_id = 7;
      */
     waitId?: string | undefined;
+    /**
+     * See AcquireLockRequest.
+     *
+     * @generated from field: optional string next_wait_id = 8;
+     */
+    nextWaitId?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AcquireSemaphoreRequest.

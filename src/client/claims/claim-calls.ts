@@ -24,6 +24,8 @@ export interface ClaimRequest {
   readonly waited: Duration;
   /** Id with which CancelWait ends the wait. */
   readonly waitId: string;
+  /** The `waitId` of the call that follows if this one's wait elapses. The leader reserves its position. */
+  readonly nextWaitId: string | undefined;
 }
 
 /** Identifies a granted claim in renewals and in its release. */
@@ -69,8 +71,8 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
     kind: `lock for ${leaseMs} ms`,
     wantedMs: leaseMs,
     keepsHold: true,
-    async acquire(client, { hold, wait, waited, waitId }, call) {
-      const request = { name, leaseMs, label, wait, waited, waitId, acquisitionId: hold };
+    async acquire(client, { hold, ...wait }, call) {
+      const request = { name, leaseMs, label, acquisitionId: hold, ...wait };
       const { token, lease } = await client.acquireLock(request, call);
       return { id: token, lease };
     },

@@ -12,6 +12,7 @@ import { CANCELED_OPEN_MS, CancelableWait } from "./cancelable-wait.ts";
 import {
   type ClaimCalls,
   type ClaimClients,
+  type ClaimRequest,
   durationOf,
   grantIdOf,
   RESPONSE_MS,
@@ -70,6 +71,8 @@ export class GrantWait {
   #previousError: unknown = null;
   /** The `hold` of the next call. A retry keeps it, and so gets the grant of a lost response. */
   #hold: string;
+  /** The id that the last call has named for the next one. */
+  #nextWaitId: string | undefined;
 
   /** `since`: the time at which the caller's wait began. */
   constructor(
@@ -110,8 +113,13 @@ export class GrantWait {
   async #send(call: WaitCall): Promise<Grant> {
     const { clients, calls } = this;
     const { waitedMs = 0, signal, onUnreleased } = this.options;
+    const { random } = clients.runtime;
+    const waitId = this.#nextWaitId ?? random.id();
+    this.#nextWaitId = call.waitMs < call.leftMs ? random.id() : undefined;
     const wait = {
       hold: this.#hold,
+      waitId,
+      nextWaitId: this.#nextWaitId,
       waitMs: call.waitMs,
       waitedMs: waitedMs + this.#clock.now() - this.since,
       signal,
@@ -206,20 +214,26 @@ function isRefusal(error: HedgerowError): boolean {
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled");
 }
 
+interface GrantCall extends Omit<ClaimRequest, "wait" | "waited"> {
+  readonly waitMs: number;
+  readonly waitedMs: number;
+  readonly signal: AbortSignal;
+}
+
 /** Makes one call for the claim. A cancellation loses no grant that is on its way. */
 async function grantByCall(
   { runtime, acquiring, holding, sharedRenewals: renewals }: ClaimClients,
   calls: ClaimCalls,
-  {
-    hold,
-    waitMs,
-    waitedMs,
-    signal,
-  }: { hold: string; waitMs: number; waitedMs: number; signal: AbortSignal },
+  { hold, waitId, nextWaitId, waitMs, waitedMs, signal }: GrantCall,
   onUnreleased: GrantWaitOptions["onUnreleased"],
 ): Promise<Grant> {
-  const waitId = runtime.random.id();
-  const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId };
+  const request = {
+    hold,
+    wait: durationOf(waitMs),
+    waited: durationOf(waitedMs),
+    waitId,
+    nextWaitId,
+  };
   const sentAt = runtime.clock.now();
   const timeoutMs = waitMs + RESPONSE_MS;
   using wait = new CancelableWait(runtime.clock, holding, waitId, signal);

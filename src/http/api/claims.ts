@@ -6,6 +6,7 @@ import {
   type AcquireSemaphoreRequest,
   HedgerowService,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { checkWaitId, type WaitIds } from "../../lease/wait-ids.ts";
 import type { LockLease, LockLeaseRequest } from "../../lock/lock-leases.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
@@ -90,23 +91,29 @@ function releaseRoutes({ locks, semaphores }: ClientParts): PeerRoute[] {
 function lockRequest(request: AcquireLockRequest): LockLeaseRequest {
   const { name, label, leaseMs, wait, waited, acquisitionId } = request;
   const times = { waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
-  return { name, label, acquisitionId, leaseMs: leaseMs || DEFAULT_LOCK_LEASE_MS, ...times };
+  const lock = { name, label, acquisitionId, leaseMs: leaseMs || DEFAULT_LOCK_LEASE_MS };
+  return { ...lock, ...times, ...waitIdsOf(request) };
 }
 
 function lockResponse({ token, heldForMs }: LockLease): { token: string; lease: Duration } {
   return { token, lease: durationFromMs(heldForMs) };
 }
 
-function permitRequest(
-  address: string,
-  { name, limit, owner, hold, wait, waited }: AcquireSemaphoreRequest,
-): LeaseRequest {
+function permitRequest(address: string, request: AcquireSemaphoreRequest): LeaseRequest {
+  const { name, limit, owner, hold, wait, waited } = request;
   if (owner === "" && hold === "") {
     const message = "owner is empty: give one; the same owner renews its permit";
     throw new HedgerowError("invalid_argument", message);
   }
   const times = { waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
-  return { semaphore: name, limit, owner: owner || `${address}/${hold}`, hold, ...times };
+  const permit = { semaphore: name, limit, owner: owner || `${address}/${hold}`, hold };
+  return { ...permit, ...times, ...waitIdsOf(request) };
+}
+
+/** Throws `invalid_argument`. */
+function waitIdsOf({ waitId, nextWaitId }: WaitIds): WaitIds {
+  if (nextWaitId) checkWaitId(nextWaitId, "next_wait_id");
+  return { waitId: waitId || undefined, nextWaitId: nextWaitId || undefined };
 }
 
 /** Milliseconds that the caller has already waited in earlier calls. */

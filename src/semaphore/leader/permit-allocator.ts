@@ -1,5 +1,6 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { HeldLease } from "../../lease/lease.ts";
+import { RESERVATION_MS } from "../../lease/wait-ids.ts";
 import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Timer } from "../../runtime/runtime.ts";
@@ -97,7 +98,8 @@ export class PermitAllocator {
     const { waiters } = this.term;
     return this.#call(async () => {
       // A retry keeps its permit or position, and a try never queues.
-      const isNewWaiter = (): boolean => waits && this.state.find(permit) === null;
+      const isNewWaiter = (): boolean =>
+        waits && this.state.find(permit) === null && !this.state.hasReservation(waiter);
       if (isNewWaiter()) waiters.checkCapacity();
       if (this.state.shared) this.#fresh = false;
       for (;;) {
@@ -141,6 +143,18 @@ export class PermitAllocator {
       this.#wake();
       while (this.state.isStored(permit)) await this.#awaitStoreCall();
     });
+  }
+
+  /** Reserves the position of a request that is being withdrawn, for its client's next call. */
+  reserve(permit: PermitRef, waitId: string): void {
+    const reservation = this.state.reserve(permit, waitId);
+    if (reservation === null) return;
+    const { runtime, shutdown } = this.options;
+    const expire = () => {
+      // Without the reservation this allocator may have been closed, and must not run again.
+      if (this.state.find(reservation) !== null) this.abandon(reservation);
+    };
+    sleep(runtime.clock, RESERVATION_MS, shutdown).then(expire, expire);
   }
 
   /** Ends the renewals of a held permit at once. Resolves when its row is marked for later leaders. */

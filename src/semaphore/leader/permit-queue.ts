@@ -13,6 +13,10 @@ export interface PermitWaiter {
   readonly since: number;
   /** Whether two nodes have requested this grant, since a client has retried its call. Default false. */
   readonly isShared?: boolean;
+  /** See `WaitIds`. */
+  readonly waitId?: string | undefined;
+  /** Whether the entry only keeps a position for a client's next call. It gets no permit. Default false. */
+  readonly isReservation?: boolean;
 }
 
 interface Queued extends PermitWaiter {

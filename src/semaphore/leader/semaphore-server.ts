@@ -7,6 +7,7 @@ import {
   type ReleasePermitRequest,
   type RenewPermitsRequest,
 } from "../../gen/hedgerow/v1/claims_pb.ts";
+import { checkWaitId } from "../../lease/wait-ids.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import { checkName } from "../../limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "../../api/checks/locks.ts";
@@ -69,9 +70,9 @@ export class SemaphoreServer {
     const arrivedAt = clock.now();
     const { semaphore, ...claim } = checkClaim(request.claim);
     checkSemaphore(semaphore, request.limit);
-    const { limit, wait: waits, waitedMs, detached } = request;
+    const { limit, wait: waits, waitedMs, detached, waitId } = request;
     const permit = { ...claim, ...checkHolder(request), detached, cluster: this.options.cluster };
-    const waiter = { permit, limit, waits, since: arrivedAt - waitedMs };
+    const waiter = { permit, limit, waits, since: arrivedAt - waitedMs, waitId };
     const { outcome, at } = await this.#inTerm((term) => term.allocator(semaphore).apply(waiter));
     return { outcome: OUTCOMES[outcome], leaseMs: this.#leaseMs(at - arrivedAt) };
   }
@@ -88,9 +89,10 @@ export class SemaphoreServer {
     return { ...updates, leaseMs: this.#leaseMs(at - arrivedAt) };
   }
 
-  async serveRelease({ claim, withdrawnBy }: ReleasePermitRequest) {
+  async serveRelease({ claim, withdrawnBy, nextWaitId }: ReleasePermitRequest) {
     const { semaphore, ...permit } = checkClaim(claim);
-    await this.#inTerm((term) => term.release(semaphore, permit, withdrawnBy));
+    if (nextWaitId !== undefined) checkWaitId(nextWaitId);
+    await this.#inTerm((term) => term.release(semaphore, permit, withdrawnBy, nextWaitId));
     return {};
   }
 

@@ -116,12 +116,21 @@ export class SemaphoreTerm implements AllocatorTerm {
     return { lost: lost.map(({ claim }) => claim), ...(unread.length > 0 && { unread }) };
   }
 
-  /** `withdrawnBy`: node that withdraws its own request; empty if the holder releases the permit. */
-  async release(semaphore: string, permit: PermitRef, withdrawnBy: string): Promise<void> {
+  /**
+   * `withdrawnBy`: node that withdraws its own request; empty if the holder releases the permit. `nextWaitId`: the
+   * client's next call, which gets the position of the withdrawn request.
+   */
+  async release(
+    semaphore: string,
+    permit: PermitRef,
+    withdrawnBy: string,
+    nextWaitId?: string,
+  ): Promise<void> {
     const allocator = this.allocator(semaphore);
     if (withdrawnBy !== "") {
       if (allocator.state.find(permit) === null) await allocator.open();
       if (allocator.state.mayServeRetry(permit, withdrawnBy)) return;
+      if (nextWaitId !== undefined) allocator.reserve(permit, nextWaitId);
     }
     this.#released.set(permit.grant, this.options.runtime.clock.now());
     this.waiters.delete(permit.grant);

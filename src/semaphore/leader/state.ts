@@ -40,6 +40,8 @@ interface Held extends PermitHolder {
   isReported: boolean;
   /** Whether the holder may have renewed the permit, perhaps under an earlier leader. */
   mayBeRenewed: boolean;
+  /** The request that has got the permit; null if an earlier leader granted it. */
+  readonly waiter: PermitWaiter | null;
 }
 
 /** Maximum permits that one transaction releases, and maximum permits that it grants or marks. */
@@ -115,7 +117,7 @@ export class SemaphoreState {
 
   /** The first `count` waiters. */
   waiters(count: number): PermitWaiter[] {
-    return this.#queue.first(count);
+    return this.#queue.first(count).filter(isWaiter);
   }
 
   /** Whether this leader has no state to keep. */
@@ -162,6 +164,7 @@ export class SemaphoreState {
           ...times,
           isReported: true,
           mayBeRenewed: true,
+          waiter: null,
           isRevoked,
         });
       }
@@ -197,10 +200,28 @@ export class SemaphoreState {
       this.#queue.leave(queued.permit);
     }
     const isShared = same && (queued.isShared || queued.permit.holder !== waiter.permit.holder);
-    this.#queue.enter(same ? { ...waiter, since: queued.since, isShared } : waiter);
+    const since = this.#takeReservation(waiter)?.since ?? waiter.since;
+    this.#queue.enter(same ? { ...waiter, since: queued.since, isShared } : { ...waiter, since });
     const status = this.find(waiter.permit) as RequestStatus;
     if (status === "full") this.#queue.leave(waiter.permit);
     return status;
+  }
+
+  /**
+   * Keeps the position of a request for the call with `waitId`, also if the request has just got its permit. Returns the
+   * reservation, or null if the request is unknown.
+   */
+  reserve(ref: PermitRef, waitId: string): PermitRef | null {
+    const waiter = this.#queue.find(ref) ?? this.#heldBy(ref)?.waiter ?? null;
+    const reservation = reservationOf(waitId);
+    if (waiter === null || this.#queue.ofOwner(reservation.owner) !== null) return null;
+    const permit = { ...waiter.permit, ...reservation };
+    this.#queue.enter({ ...waiter, permit, waits: true, isReservation: true });
+    return reservation;
+  }
+
+  hasReservation({ waitId }: PermitWaiter): boolean {
+    return waitId !== undefined && this.#queue.find(reservationOf(waitId)) !== null;
   }
 
   /** State of a request; null if it is not known any more. */
@@ -288,7 +309,8 @@ export class SemaphoreState {
     const leaving = this.#leaving.size;
     // Released permits already count as free. So none is granted while more of them remain than this change can
     // delete.
-    const due = this.#queue.first(leaving > MAX_CHANGES ? 0 : Math.min(MAX_CHANGES, this.#due));
+    const count = leaving > MAX_CHANGES ? 0 : Math.min(MAX_CHANGES, this.#due);
+    const due = this.#queue.first(count).filter(isWaiter);
     if (leaving + due.length + this.#unmarked.size === 0) return null;
     const limit = due[0]?.limit ?? 1; // only checked when permits are granted
     const others = due.findIndex((waiter) => waiter.limit !== limit); // other limits need a change of their own
@@ -331,11 +353,19 @@ export class SemaphoreState {
       expiresAt,
       isReported: false,
       mayBeRenewed: false,
+      waiter,
       isRevoked: false,
     });
     this.#nextExpiry = Math.min(this.#nextExpiry, expiresAt);
     this.#events.push(permit);
     return true;
+  }
+
+  /** Removes the request's reservation. A client's first attempt does not wait, and so takes only one that is due. */
+  #takeReservation({ waitId, waits }: PermitWaiter): PermitWaiter | null {
+    if (waitId === undefined) return null;
+    const reservation = reservationOf(waitId);
+    return waits || this.find(reservation) === "due" ? this.#queue.leave(reservation) : null;
   }
 
   #freePermit(permit: Permit): void {
@@ -366,6 +396,15 @@ export class SemaphoreState {
     const held = this.#held.get(owner);
     return held?.permit.grant === grant ? held : null;
   }
+}
+
+/** No caller can have this owner, since a name with a lone surrogate is refused. */
+function reservationOf(waitId: string): PermitRef {
+  return { owner: `\ud800${waitId}`, grant: waitId };
+}
+
+function isWaiter({ isReservation = false }: PermitWaiter): boolean {
+  return !isReservation;
 }
 
 function isForeign({ expiresAt }: Held): boolean {

@@ -40,6 +40,29 @@ function acquiring({
       ],
     },
     {
+      name: `each request for a ${kind} names the id of the next, except the last of its wait`,
+      steps: [
+        { call: kind, name, timeoutMs: 20_000 },
+        {
+          request: acquire,
+          with: { waitId: "$first", nextWaitId: "$second" },
+          as: "first",
+          respond: "nothing",
+        },
+        { passMs: 8_000 },
+        { respondTo: "first", respond: { error: "not_acquired" } },
+        {
+          request: acquire,
+          with: { waitId: "$second", nextWaitId: "$third" },
+          as: "second",
+          respond: "nothing",
+        },
+        { passMs: 5_000 },
+        { respondTo: "second", respond: { error: "not_acquired" } },
+        { request: acquire, with: { waitId: "$third", nextWaitId: null }, respond: "nothing" },
+      ],
+    },
+    {
       name: `a wait for a ${kind} that runs out is timeout`,
       steps: [
         { call: kind, name, timeoutMs: 3_000 },

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/claims.proto.
  */
 export const file_hedgerow_v1_claims: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSKmAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgiggIKFUFjcXVpcmVQZXJtaXRSZXNwb25zZRI7CgdvdXRjb21lGAEgASgOMiouaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlLk91dGNvbWUSDQoFbGltaXQYAiABKA0SEAoIbGVhc2VfbXMYAyABKA0iigEKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhQKEE9VVENPTUVfQUNRVUlSRUQQARITCg9PVVRDT01FX1dBSVRJTkcQAhIQCgxPVVRDT01FX0ZVTEwQAxIQCgxPVVRDT01FX0hFTEQQBBIXChNPVVRDT01FX09USEVSX0xJTUlUEAUiWwoTQXdhaXRQZXJtaXRzUmVxdWVzdBIOCgZob2xkZXIYASABKAkSEwoLaW5jYXJuYXRpb24YAiABKAQSDgoGZ3JhbnRzGAMgAygJEg8KB3dhaXRfbXMYBCABKA0iSwoUQXdhaXRQZXJtaXRzUmVzcG9uc2USEAoIYWNxdWlyZWQYASADKAkSDwoHdW5rbm93bhgCIAMoCRIQCghsZWFzZV9tcxgDIAEoDSJVChRSZWxlYXNlUGVybWl0UmVxdWVzdBInCgVjbGFpbRgBIAEoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhQKDHdpdGhkcmF3bl9ieRgCIAEoCSIXChVSZWxlYXNlUGVybWl0UmVzcG9uc2UiYQoTUmVuZXdQZXJtaXRzUmVxdWVzdBIoCgZjbGFpbXMYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRIUCgdyZWFkX21zGAIgASgNSACIAQFCCgoIX3JlYWRfbXMiegoUUmVuZXdQZXJtaXRzUmVzcG9uc2USJgoEbG9zdBgBIAMoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhAKCGxlYXNlX21zGAIgASgNEigKBnVucmVhZBgDIAMoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltIosBChFGaW5kUGVybWl0UmVxdWVzdBIRCglzZW1hcGhvcmUYASABKAkSDQoFb3duZXIYAiABKAkSGgoNcmVsZWFzZV9ncmFudBgDIAEoCUgAiAEBEhcKCnJlbGVhc2VfaWQYBCABKAlIAYgBAUIQCg5fcmVsZWFzZV9ncmFudEINCgtfcmVsZWFzZV9pZCJGChJGaW5kUGVybWl0UmVzcG9uc2USDQoFZ3JhbnQYASABKAkSDwoHd2FpdGluZxgCIAEoCBIQCghyZWxlYXNlZBgDIAEoCCImChZGb3J3YXJkS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiQwoXRm9yd2FyZEtlZXBIb2xkUmVzcG9uc2USGAoLaGVsZF9mb3JfbXMYASABKA1IAIgBAUIOCgxfaGVsZF9mb3JfbXMiKwoYRm9yd2FyZENhbmNlbFdhaXRSZXF1ZXN0Eg8KB3dhaXRfaWQYASABKAkiGwoZRm9yd2FyZENhbmNlbFdhaXRSZXNwb25zZSJuChBBd2FpdExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg4KBm1lbWJlchgDIAEoCRIRCgl3YWl0ZWRfbXMYBCABKA0SFgoOY2FsbGVyc19iZWhpbmQYBSABKA0iIgoRQXdhaXRMb2NrUmVzcG9uc2USDQoFYWhlYWQYASABKA0iUgoQTGVhdmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIOCgZtZW1iZXIYBCABKAkiEwoRTGVhdmVMb2NrUmVzcG9uc2UiQAoTTG9ja1JlbGVhc2VkUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEgwKBHRvbGQYAyABKAkiFgoUTG9ja1JlbGVhc2VkUmVzcG9uc2UiRwoUTG9ja3NSZWxlYXNlZFJlcXVlc3QSLwoFbG9ja3MYASADKAsyIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0IhcKFUxvY2tzUmVsZWFzZWRSZXNwb25zZSImChVGaW5kTG9ja1F1ZXVlc1JlcXVlc3QSDQoFbmFtZXMYASADKAkiJwoWRmluZExvY2tRdWV1ZXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJRCg9Mb2NrTmV4dFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoBBIRCgljb250ZW5kZXIYAyABKAkSDgoGbWVtYmVyGAQgASgJIhIKEExvY2tOZXh0UmVzcG9uc2UiQQoPTG9ja1R1cm5SZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEIiMKEExvY2tUdXJuUmVzcG9uc2USDwoHd2FpdGluZxgBIAEoCCJBCg9QYXNzTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDQoFdG9rZW4YAyABKAQiIQoQUGFzc0xvY2tSZXNwb25zZRINCgV0YWtlbhgBIAEoCCKjAQoTQXdhaXRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEg8KB3dhaXRfbXMYBCABKA0SEAoIcHJlZml4ZXMYBSADKAkSEAoIYWxsX2tleXMYBiABKAgSEwoLZmlsdGVyX2JpdHMYByABKAwSFgoOZmlsdGVyX2xlbmd0aHMYCCADKA0ilwEKFEF3YWl0Q29tbWl0c1Jlc3BvbnNlEgwKBGtleXMYASADKAkSDQoFc2luY2UYAiABKAQSDQoFdG9rZW4YAyABKAQSEAoIcHJlZml4ZXMYBCADKAkSFgoOa25vd3NfcHJlZml4ZXMYBSABKAgSDwoHYW55X2tleRgGIAEoCBIYChByZXBvcnRzX2FsbF9rZXlzGAcgASgIIjUKFFJlcG9ydENvbW1pdHNSZXF1ZXN0EgwKBGtleXMYASADKAkSDwoHYW55X2tleRgCIAEoCCIXChVSZXBvcnRDb21taXRzUmVzcG9uc2UiPgoaRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIlEKG0ZvcndhcmRSZXZva2VQZXJtaXRSZXNwb25zZRIyCgdyZXZva2VkGAEgASgLMiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2UiIQoRTGlzdENsYWltc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSJBChJMaXN0Q2xhaW1zUmVzcG9uc2USKwoGY2xhaW1zGAEgASgLMhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2UiNAoTV2FrZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB2RlbGV0ZWQYAiABKAgiKAoUV2FrZVNjaGVkdWxlUmVzcG9uc2USEAoIZGVjbGFyZWQYASABKAgiRwoWRmluZERlY2xhcmF0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJIjkKF0ZpbmREZWNsYXJhdGlvblJlc3BvbnNlEhMKBmFnZV9tcxgBIAEoAUgAiAEBQgkKB19hZ2VfbXMiRgoVTWVhc3VyZUFic2VuY2VSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkiKwoWTWVhc3VyZUFic2VuY2VSZXNwb25zZRIRCglhYnNlbnRfbXMYASABKAEiQQoQRm9sbG93UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEhAKCGZvbGxvd2VyGAMgASgJIiQKEUZvbGxvd1J1blJlc3BvbnNlEg8KB3dhaXRfbXMYASABKA0ytA8KDENsYWltU2VydmljZRJWCg1BY3F1aXJlUGVybWl0EiEuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVzcG9uc2USUwoMQXdhaXRQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1Jlc3BvbnNlElYKDVJlbGVhc2VQZXJtaXQSIS5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXNwb25zZRJTCgxSZW5ld1Blcm1pdHMSIC5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVzcG9uc2USTQoKRmluZFBlcm1pdBIeLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlc3BvbnNlElwKD0ZvcndhcmRLZWVwSG9sZBIjLmhlZGdlcm93LnYxLkZvcndhcmRLZWVwSG9sZFJlcXVlc3QaJC5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXNwb25zZRJiChFGb3J3YXJkQ2FuY2VsV2FpdBIlLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVxdWVzdBomLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVzcG9uc2USSgoJQXdhaXRMb2NrEh0uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkF3YWl0TG9ja1Jlc3BvbnNlEkoKCUxlYXZlTG9jaxIdLmhlZGdlcm93LnYxLkxlYXZlTG9ja1JlcXVlc3QaHi5oZWRnZXJvdy52MS5MZWF2ZUxvY2tSZXNwb25zZRJTCgxMb2NrUmVsZWFzZWQSIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVzcG9uc2USVgoNTG9ja3NSZWxlYXNlZBIhLmhlZGdlcm93LnYxLkxvY2tzUmVsZWFzZWRSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9ja3NSZWxlYXNlZFJlc3BvbnNlElkKDkZpbmRMb2NrUXVldWVzEiIuaGVkZ2Vyb3cudjEuRmluZExvY2tRdWV1ZXNSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRmluZExvY2tRdWV1ZXNSZXNwb25zZRJHCghMb2NrTmV4dBIcLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVxdWVzdBodLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVzcG9uc2USRwoITG9ja1R1cm4SHC5oZWRnZXJvdy52MS5Mb2NrVHVyblJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrVHVyblJlc3BvbnNlEkcKCFBhc3NMb2NrEhwuaGVkZ2Vyb3cudjEuUGFzc0xvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUGFzc0xvY2tSZXNwb25zZRJTCgxBd2FpdENvbW1pdHMSIC5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVzcG9uc2USVgoNUmVwb3J0Q29tbWl0cxIhLmhlZGdlcm93LnYxLlJlcG9ydENvbW1pdHNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUmVwb3J0Q29tbWl0c1Jlc3BvbnNlEk0KCkxpc3RDbGFpbXMSHi5oZWRnZXJvdy52MS5MaXN0Q2xhaW1zUmVxdWVzdBofLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXNwb25zZRJoChNGb3J3YXJkUmV2b2tlUGVybWl0EicuaGVkZ2Vyb3cudjEuRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QaKC5oZWRnZXJvdy52MS5Gb3J3YXJkUmV2b2tlUGVybWl0UmVzcG9uc2USUwoMV2FrZVNjaGVkdWxlEiAuaGVkZ2Vyb3cudjEuV2FrZVNjaGVkdWxlUmVxdWVzdBohLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlc3BvbnNlEkoKCUZvbGxvd1J1bhIdLmhlZGdlcm93LnYxLkZvbGxvd1J1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5Gb2xsb3dSdW5SZXNwb25zZRJcCg9GaW5kRGVjbGFyYXRpb24SIy5oZWRnZXJvdy52MS5GaW5kRGVjbGFyYXRpb25SZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuRmluZERlY2xhcmF0aW9uUmVzcG9uc2USWQoOTWVhc3VyZUFic2VuY2USIi5oZWRnZXJvdy52MS5NZWFzdXJlQWJzZW5jZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5NZWFzdXJlQWJzZW5jZVJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSLIAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgSFAoHd2FpdF9pZBgIIAEoCUgAiAEBQgoKCF93YWl0X2lkIoICChVBY3F1aXJlUGVybWl0UmVzcG9uc2USOwoHb3V0Y29tZRgBIAEoDjIqLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXNwb25zZS5PdXRjb21lEg0KBWxpbWl0GAIgASgNEhAKCGxlYXNlX21zGAMgASgNIooBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX0FDUVVJUkVEEAESEwoPT1VUQ09NRV9XQUlUSU5HEAISEAoMT1VUQ09NRV9GVUxMEAMSEAoMT1VUQ09NRV9IRUxEEAQSFwoTT1VUQ09NRV9PVEhFUl9MSU1JVBAFIlsKE0F3YWl0UGVybWl0c1JlcXVlc3QSDgoGaG9sZGVyGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgEEg4KBmdyYW50cxgDIAMoCRIPCgd3YWl0X21zGAQgASgNIksKFEF3YWl0UGVybWl0c1Jlc3BvbnNlEhAKCGFjcXVpcmVkGAEgAygJEg8KB3Vua25vd24YAiADKAkSEAoIbGVhc2VfbXMYAyABKA0igQEKFFJlbGVhc2VQZXJtaXRSZXF1ZXN0EicKBWNsYWltGAEgASgLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoMd2l0aGRyYXduX2J5GAIgASgJEhkKDG5leHRfd2FpdF9pZBgDIAEoCUgAiAEBQg8KDV9uZXh0X3dhaXRfaWQiFwoVUmVsZWFzZVBlcm1pdFJlc3BvbnNlImEKE1JlbmV3UGVybWl0c1JlcXVlc3QSKAoGY2xhaW1zGAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoHcmVhZF9tcxgCIAEoDUgAiAEBQgoKCF9yZWFkX21zInoKFFJlbmV3UGVybWl0c1Jlc3BvbnNlEiYKBGxvc3QYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRIQCghsZWFzZV9tcxgCIAEoDRIoCgZ1bnJlYWQYAyADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSKLAQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJEhoKDXJlbGVhc2VfZ3JhbnQYAyABKAlIAIgBARIXCgpyZWxlYXNlX2lkGAQgASgJSAGIAQFCEAoOX3JlbGVhc2VfZ3JhbnRCDQoLX3JlbGVhc2VfaWQiRgoSRmluZFBlcm1pdFJlc3BvbnNlEg0KBWdyYW50GAEgASgJEg8KB3dhaXRpbmcYAiABKAgSEAoIcmVsZWFzZWQYAyABKAgiJgoWRm9yd2FyZEtlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIkMKF0ZvcndhcmRLZWVwSG9sZFJlc3BvbnNlEhgKC2hlbGRfZm9yX21zGAEgASgNSACIAQFCDgoMX2hlbGRfZm9yX21zIisKGEZvcndhcmRDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhsKGUZvcndhcmRDYW5jZWxXYWl0UmVzcG9uc2UikAEKEEF3YWl0TG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDgoGbWVtYmVyGAMgASgJEhEKCXdhaXRlZF9tcxgEIAEoDRIWCg5jYWxsZXJzX2JlaGluZBgFIAEoDRIUCgd3YWl0X2lkGAYgASgJSACIAQFCCgoIX3dhaXRfaWQiIgoRQXdhaXRMb2NrUmVzcG9uc2USDQoFYWhlYWQYASABKA0iQwoPTG9ja1Jlc2VydmF0aW9uEgwKBG5hbWUYASABKAkSDwoHd2FpdF9pZBgCIAEoCRIRCgl3YWl0ZWRfbXMYAyABKA0iXQoXUmVzZXJ2ZVBvc2l0aW9uc1JlcXVlc3QSMgoMcmVzZXJ2YXRpb25zGAEgAygLMhwuaGVkZ2Vyb3cudjEuTG9ja1Jlc2VydmF0aW9uEg4KBm1lbWJlchgCIAEoCSIaChhSZXNlcnZlUG9zaXRpb25zUmVzcG9uc2UiUgoQTGVhdmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIOCgZtZW1iZXIYBCABKAkiEwoRTGVhdmVMb2NrUmVzcG9uc2UiQAoTTG9ja1JlbGVhc2VkUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEgwKBHRvbGQYAyABKAkiFgoUTG9ja1JlbGVhc2VkUmVzcG9uc2UiRwoUTG9ja3NSZWxlYXNlZFJlcXVlc3QSLwoFbG9ja3MYASADKAsyIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0IhcKFUxvY2tzUmVsZWFzZWRSZXNwb25zZSImChVGaW5kTG9ja1F1ZXVlc1JlcXVlc3QSDQoFbmFtZXMYASADKAkiJwoWRmluZExvY2tRdWV1ZXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJRCg9Mb2NrTmV4dFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoBBIRCgljb250ZW5kZXIYAyABKAkSDgoGbWVtYmVyGAQgASgJIhIKEExvY2tOZXh0UmVzcG9uc2UiQQoPTG9ja1R1cm5SZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEIiMKEExvY2tUdXJuUmVzcG9uc2USDwoHd2FpdGluZxgBIAEoCCJBCg9QYXNzTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDQoFdG9rZW4YAyABKAQiIQoQUGFzc0xvY2tSZXNwb25zZRINCgV0YWtlbhgBIAEoCCKjAQoTQXdhaXRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEg8KB3dhaXRfbXMYBCABKA0SEAoIcHJlZml4ZXMYBSADKAkSEAoIYWxsX2tleXMYBiABKAgSEwoLZmlsdGVyX2JpdHMYByABKAwSFgoOZmlsdGVyX2xlbmd0aHMYCCADKA0ilwEKFEF3YWl0Q29tbWl0c1Jlc3BvbnNlEgwKBGtleXMYASADKAkSDQoFc2luY2UYAiABKAQSDQoFdG9rZW4YAyABKAQSEAoIcHJlZml4ZXMYBCADKAkSFgoOa25vd3NfcHJlZml4ZXMYBSABKAgSDwoHYW55X2tleRgGIAEoCBIYChByZXBvcnRzX2FsbF9rZXlzGAcgASgIIjUKFFJlcG9ydENvbW1pdHNSZXF1ZXN0EgwKBGtleXMYASADKAkSDwoHYW55X2tleRgCIAEoCCIXChVSZXBvcnRDb21taXRzUmVzcG9uc2UiPgoaRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIlEKG0ZvcndhcmRSZXZva2VQZXJtaXRSZXNwb25zZRIyCgdyZXZva2VkGAEgASgLMiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2UiIQoRTGlzdENsYWltc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSJBChJMaXN0Q2xhaW1zUmVzcG9uc2USKwoGY2xhaW1zGAEgASgLMhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2UiNAoTV2FrZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB2RlbGV0ZWQYAiABKAgiKAoUV2FrZVNjaGVkdWxlUmVzcG9uc2USEAoIZGVjbGFyZWQYASABKAgiRwoWRmluZERlY2xhcmF0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJIjkKF0ZpbmREZWNsYXJhdGlvblJlc3BvbnNlEhMKBmFnZV9tcxgBIAEoAUgAiAEBQgkKB19hZ2VfbXMiRgoVTWVhc3VyZUFic2VuY2VSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkiKwoWTWVhc3VyZUFic2VuY2VSZXNwb25zZRIRCglhYnNlbnRfbXMYASABKAEiQQoQRm9sbG93UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEhAKCGZvbGxvd2VyGAMgASgJIiQKEUZvbGxvd1J1blJlc3BvbnNlEg8KB3dhaXRfbXMYASABKA0ylRAKDENsYWltU2VydmljZRJWCg1BY3F1aXJlUGVybWl0EiEuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVzcG9uc2USUwoMQXdhaXRQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1Jlc3BvbnNlElYKDVJlbGVhc2VQZXJtaXQSIS5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXNwb25zZRJTCgxSZW5ld1Blcm1pdHMSIC5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVzcG9uc2USTQoKRmluZFBlcm1pdBIeLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlc3BvbnNlElwKD0ZvcndhcmRLZWVwSG9sZBIjLmhlZGdlcm93LnYxLkZvcndhcmRLZWVwSG9sZFJlcXVlc3QaJC5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXNwb25zZRJiChFGb3J3YXJkQ2FuY2VsV2FpdBIlLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVxdWVzdBomLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVzcG9uc2USSgoJQXdhaXRMb2NrEh0uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkF3YWl0TG9ja1Jlc3BvbnNlEl8KEFJlc2VydmVQb3NpdGlvbnMSJC5oZWRnZXJvdy52MS5SZXNlcnZlUG9zaXRpb25zUmVxdWVzdBolLmhlZGdlcm93LnYxLlJlc2VydmVQb3NpdGlvbnNSZXNwb25zZRJKCglMZWF2ZUxvY2sSHS5oZWRnZXJvdy52MS5MZWF2ZUxvY2tSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuTGVhdmVMb2NrUmVzcG9uc2USUwoMTG9ja1JlbGVhc2VkEiAuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVxdWVzdBohLmhlZGdlcm93LnYxLkxvY2tSZWxlYXNlZFJlc3BvbnNlElYKDUxvY2tzUmVsZWFzZWQSIS5oZWRnZXJvdy52MS5Mb2Nrc1JlbGVhc2VkUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvY2tzUmVsZWFzZWRSZXNwb25zZRJZCg5GaW5kTG9ja1F1ZXVlcxIiLmhlZGdlcm93LnYxLkZpbmRMb2NrUXVldWVzUmVxdWVzdBojLmhlZGdlcm93LnYxLkZpbmRMb2NrUXVldWVzUmVzcG9uc2USRwoITG9ja05leHQSHC5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlc3BvbnNlEkcKCExvY2tUdXJuEhwuaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXNwb25zZRJHCghQYXNzTG9jaxIcLmhlZGdlcm93LnYxLlBhc3NMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLlBhc3NMb2NrUmVzcG9uc2USUwoMQXdhaXRDb21taXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0Q29tbWl0c1Jlc3BvbnNlElYKDVJlcG9ydENvbW1pdHMSIS5oZWRnZXJvdy52MS5SZXBvcnRDb21taXRzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlcG9ydENvbW1pdHNSZXNwb25zZRJNCgpMaXN0Q2xhaW1zEh4uaGVkZ2Vyb3cudjEuTGlzdENsYWltc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5MaXN0Q2xhaW1zUmVzcG9uc2USaAoTRm9yd2FyZFJldm9rZVBlcm1pdBInLmhlZGdlcm93LnYxLkZvcndhcmRSZXZva2VQZXJtaXRSZXF1ZXN0GiguaGVkZ2Vyb3cudjEuRm9yd2FyZFJldm9rZVBlcm1pdFJlc3BvbnNlElMKDFdha2VTY2hlZHVsZRIgLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlcXVlc3QaIS5oZWRnZXJvdy52MS5XYWtlU2NoZWR1bGVSZXNwb25zZRJKCglGb2xsb3dSdW4SHS5oZWRnZXJvdy52MS5Gb2xsb3dSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRm9sbG93UnVuUmVzcG9uc2USXAoPRmluZERlY2xhcmF0aW9uEiMuaGVkZ2Vyb3cudjEuRmluZERlY2xhcmF0aW9uUmVxdWVzdBokLmhlZGdlcm93LnYxLkZpbmREZWNsYXJhdGlvblJlc3BvbnNlElkKDk1lYXN1cmVBYnNlbmNlEiIuaGVkZ2Vyb3cudjEuTWVhc3VyZUFic2VuY2VSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuTWVhc3VyZUFic2VuY2VSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * A permit, as its holder identifies it.
@@ -97,6 +97,13 @@ export type AcquirePermitRequest = Message<"hedgerow.v1.AcquirePermitRequest"> &
    * @generated from field: bool detached = 7;
    */
   detached: boolean;
+
+  /**
+   * The `wait_id` of a client's call. The caller gets the position that was reserved for it. Since 0.11.0.
+   *
+   * @generated from field: optional string wait_id = 8;
+   */
+  waitId?: string | undefined;
 };
 
 /**
@@ -275,6 +282,13 @@ export type ReleasePermitRequest = Message<"hedgerow.v1.ReleasePermitRequest"> &
    * @generated from field: string withdrawn_by = 2;
    */
   withdrawnBy: string;
+
+  /**
+   * With `withdrawn_by`: reserves the waiter's position for the client's call with this `wait_id`. Since 0.11.0.
+   *
+   * @generated from field: optional string next_wait_id = 3;
+   */
+  nextWaitId?: string | undefined;
 };
 
 /**
@@ -535,6 +549,13 @@ export type AwaitLockRequest = Message<"hedgerow.v1.AwaitLockRequest"> & {
    * @generated from field: uint32 callers_behind = 5;
    */
   callersBehind: number;
+
+  /**
+   * The `wait_id` of a client's call. The waiter replaces the reservation for it. Since 0.11.0.
+   *
+   * @generated from field: optional string wait_id = 6;
+   */
+  waitId?: string | undefined;
 };
 
 /**
@@ -562,6 +583,78 @@ export type AwaitLockResponse = Message<"hedgerow.v1.AwaitLockResponse"> & {
  */
 export const AwaitLockResponseSchema: GenMessage<AwaitLockResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_claims, 16);
+
+/**
+ * @generated from message hedgerow.v1.LockReservation
+ */
+export type LockReservation = Message<"hedgerow.v1.LockReservation"> & {
+  /**
+   * Name of the lock.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The `wait_id` of the client's next call.
+   *
+   * @generated from field: string wait_id = 2;
+   */
+  waitId: string;
+
+  /**
+   * Time that the caller has already waited.
+   *
+   * @generated from field: uint32 waited_ms = 3;
+   */
+  waitedMs: number;
+};
+
+/**
+ * Describes the message hedgerow.v1.LockReservation.
+ * Use `create(LockReservationSchema)` to create a new message.
+ */
+export const LockReservationSchema: GenMessage<LockReservation> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 17);
+
+/**
+ * @generated from message hedgerow.v1.ReservePositionsRequest
+ */
+export type ReservePositionsRequest = Message<"hedgerow.v1.ReservePositionsRequest"> & {
+  /**
+   * Maximum 256.
+   *
+   * @generated from field: repeated hedgerow.v1.LockReservation reservations = 1;
+   */
+  reservations: LockReservation[];
+
+  /**
+   * Address of the callers' node.
+   *
+   * @generated from field: string member = 2;
+   */
+  member: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ReservePositionsRequest.
+ * Use `create(ReservePositionsRequestSchema)` to create a new message.
+ */
+export const ReservePositionsRequestSchema: GenMessage<ReservePositionsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 18);
+
+/**
+ * @generated from message hedgerow.v1.ReservePositionsResponse
+ */
+export type ReservePositionsResponse = Message<"hedgerow.v1.ReservePositionsResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReservePositionsResponse.
+ * Use `create(ReservePositionsResponseSchema)` to create a new message.
+ */
+export const ReservePositionsResponseSchema: GenMessage<ReservePositionsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 19);
 
 /**
  * @generated from message hedgerow.v1.LeaveLockRequest
@@ -597,7 +690,7 @@ export type LeaveLockRequest = Message<"hedgerow.v1.LeaveLockRequest"> & {
  * Use `create(LeaveLockRequestSchema)` to create a new message.
  */
 export const LeaveLockRequestSchema: GenMessage<LeaveLockRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 17);
+  messageDesc(file_hedgerow_v1_claims, 20);
 
 /**
  * @generated from message hedgerow.v1.LeaveLockResponse
@@ -610,7 +703,7 @@ export type LeaveLockResponse = Message<"hedgerow.v1.LeaveLockResponse"> & {
  * Use `create(LeaveLockResponseSchema)` to create a new message.
  */
 export const LeaveLockResponseSchema: GenMessage<LeaveLockResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 18);
+  messageDesc(file_hedgerow_v1_claims, 21);
 
 /**
  * @generated from message hedgerow.v1.LockReleasedRequest
@@ -641,7 +734,7 @@ export type LockReleasedRequest = Message<"hedgerow.v1.LockReleasedRequest"> & {
  * Use `create(LockReleasedRequestSchema)` to create a new message.
  */
 export const LockReleasedRequestSchema: GenMessage<LockReleasedRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 19);
+  messageDesc(file_hedgerow_v1_claims, 22);
 
 /**
  * @generated from message hedgerow.v1.LockReleasedResponse
@@ -654,7 +747,7 @@ export type LockReleasedResponse = Message<"hedgerow.v1.LockReleasedResponse"> &
  * Use `create(LockReleasedResponseSchema)` to create a new message.
  */
 export const LockReleasedResponseSchema: GenMessage<LockReleasedResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 20);
+  messageDesc(file_hedgerow_v1_claims, 23);
 
 /**
  * @generated from message hedgerow.v1.LocksReleasedRequest
@@ -673,7 +766,7 @@ export type LocksReleasedRequest = Message<"hedgerow.v1.LocksReleasedRequest"> &
  * Use `create(LocksReleasedRequestSchema)` to create a new message.
  */
 export const LocksReleasedRequestSchema: GenMessage<LocksReleasedRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 21);
+  messageDesc(file_hedgerow_v1_claims, 24);
 
 /**
  * @generated from message hedgerow.v1.LocksReleasedResponse
@@ -686,7 +779,7 @@ export type LocksReleasedResponse = Message<"hedgerow.v1.LocksReleasedResponse">
  * Use `create(LocksReleasedResponseSchema)` to create a new message.
  */
 export const LocksReleasedResponseSchema: GenMessage<LocksReleasedResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 22);
+  messageDesc(file_hedgerow_v1_claims, 25);
 
 /**
  * @generated from message hedgerow.v1.FindLockQueuesRequest
@@ -705,7 +798,7 @@ export type FindLockQueuesRequest = Message<"hedgerow.v1.FindLockQueuesRequest">
  * Use `create(FindLockQueuesRequestSchema)` to create a new message.
  */
 export const FindLockQueuesRequestSchema: GenMessage<FindLockQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 23);
+  messageDesc(file_hedgerow_v1_claims, 26);
 
 /**
  * @generated from message hedgerow.v1.FindLockQueuesResponse
@@ -724,7 +817,7 @@ export type FindLockQueuesResponse = Message<"hedgerow.v1.FindLockQueuesResponse
  * Use `create(FindLockQueuesResponseSchema)` to create a new message.
  */
 export const FindLockQueuesResponseSchema: GenMessage<FindLockQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 24);
+  messageDesc(file_hedgerow_v1_claims, 27);
 
 /**
  * @generated from message hedgerow.v1.LockNextRequest
@@ -762,7 +855,7 @@ export type LockNextRequest = Message<"hedgerow.v1.LockNextRequest"> & {
  * Use `create(LockNextRequestSchema)` to create a new message.
  */
 export const LockNextRequestSchema: GenMessage<LockNextRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 25);
+  messageDesc(file_hedgerow_v1_claims, 28);
 
 /**
  * @generated from message hedgerow.v1.LockNextResponse
@@ -775,7 +868,7 @@ export type LockNextResponse = Message<"hedgerow.v1.LockNextResponse"> & {
  * Use `create(LockNextResponseSchema)` to create a new message.
  */
 export const LockNextResponseSchema: GenMessage<LockNextResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 26);
+  messageDesc(file_hedgerow_v1_claims, 29);
 
 /**
  * @generated from message hedgerow.v1.LockTurnRequest
@@ -804,7 +897,7 @@ export type LockTurnRequest = Message<"hedgerow.v1.LockTurnRequest"> & {
  * Use `create(LockTurnRequestSchema)` to create a new message.
  */
 export const LockTurnRequestSchema: GenMessage<LockTurnRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 27);
+  messageDesc(file_hedgerow_v1_claims, 30);
 
 /**
  * @generated from message hedgerow.v1.LockTurnResponse
@@ -823,7 +916,7 @@ export type LockTurnResponse = Message<"hedgerow.v1.LockTurnResponse"> & {
  * Use `create(LockTurnResponseSchema)` to create a new message.
  */
 export const LockTurnResponseSchema: GenMessage<LockTurnResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 28);
+  messageDesc(file_hedgerow_v1_claims, 31);
 
 /**
  * @generated from message hedgerow.v1.PassLockRequest
@@ -854,7 +947,7 @@ export type PassLockRequest = Message<"hedgerow.v1.PassLockRequest"> & {
  * Use `create(PassLockRequestSchema)` to create a new message.
  */
 export const PassLockRequestSchema: GenMessage<PassLockRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 29);
+  messageDesc(file_hedgerow_v1_claims, 32);
 
 /**
  * @generated from message hedgerow.v1.PassLockResponse
@@ -873,7 +966,7 @@ export type PassLockResponse = Message<"hedgerow.v1.PassLockResponse"> & {
  * Use `create(PassLockResponseSchema)` to create a new message.
  */
 export const PassLockResponseSchema: GenMessage<PassLockResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 30);
+  messageDesc(file_hedgerow_v1_claims, 33);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsRequest
@@ -940,7 +1033,7 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
  * Use `create(AwaitCommitsRequestSchema)` to create a new message.
  */
 export const AwaitCommitsRequestSchema: GenMessage<AwaitCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 31);
+  messageDesc(file_hedgerow_v1_claims, 34);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsResponse
@@ -1002,7 +1095,7 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
  * Use `create(AwaitCommitsResponseSchema)` to create a new message.
  */
 export const AwaitCommitsResponseSchema: GenMessage<AwaitCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 32);
+  messageDesc(file_hedgerow_v1_claims, 35);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsRequest
@@ -1026,7 +1119,7 @@ export type ReportCommitsRequest = Message<"hedgerow.v1.ReportCommitsRequest"> &
  * Use `create(ReportCommitsRequestSchema)` to create a new message.
  */
 export const ReportCommitsRequestSchema: GenMessage<ReportCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 33);
+  messageDesc(file_hedgerow_v1_claims, 36);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsResponse
@@ -1039,7 +1132,7 @@ export type ReportCommitsResponse = Message<"hedgerow.v1.ReportCommitsResponse">
  * Use `create(ReportCommitsResponseSchema)` to create a new message.
  */
 export const ReportCommitsResponseSchema: GenMessage<ReportCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 34);
+  messageDesc(file_hedgerow_v1_claims, 37);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitRequest
@@ -1061,7 +1154,7 @@ export type ForwardRevokePermitRequest = Message<"hedgerow.v1.ForwardRevokePermi
  * Use `create(ForwardRevokePermitRequestSchema)` to create a new message.
  */
 export const ForwardRevokePermitRequestSchema: GenMessage<ForwardRevokePermitRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 35);
+  messageDesc(file_hedgerow_v1_claims, 38);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitResponse
@@ -1078,7 +1171,7 @@ export type ForwardRevokePermitResponse = Message<"hedgerow.v1.ForwardRevokePerm
  * Use `create(ForwardRevokePermitResponseSchema)` to create a new message.
  */
 export const ForwardRevokePermitResponseSchema: GenMessage<ForwardRevokePermitResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 36);
+  messageDesc(file_hedgerow_v1_claims, 39);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsRequest
@@ -1097,7 +1190,7 @@ export type ListClaimsRequest = Message<"hedgerow.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 37);
+  messageDesc(file_hedgerow_v1_claims, 40);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsResponse
@@ -1114,7 +1207,7 @@ export type ListClaimsResponse = Message<"hedgerow.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 38);
+  messageDesc(file_hedgerow_v1_claims, 41);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleRequest
@@ -1138,7 +1231,7 @@ export type WakeScheduleRequest = Message<"hedgerow.v1.WakeScheduleRequest"> & {
  * Use `create(WakeScheduleRequestSchema)` to create a new message.
  */
 export const WakeScheduleRequestSchema: GenMessage<WakeScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 39);
+  messageDesc(file_hedgerow_v1_claims, 42);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleResponse
@@ -1157,7 +1250,7 @@ export type WakeScheduleResponse = Message<"hedgerow.v1.WakeScheduleResponse"> &
  * Use `create(WakeScheduleResponseSchema)` to create a new message.
  */
 export const WakeScheduleResponseSchema: GenMessage<WakeScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 40);
+  messageDesc(file_hedgerow_v1_claims, 43);
 
 /**
  * The stored expression and zone of a schedule.
@@ -1188,7 +1281,7 @@ export type FindDeclarationRequest = Message<"hedgerow.v1.FindDeclarationRequest
  * Use `create(FindDeclarationRequestSchema)` to create a new message.
  */
 export const FindDeclarationRequestSchema: GenMessage<FindDeclarationRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 41);
+  messageDesc(file_hedgerow_v1_claims, 44);
 
 /**
  * @generated from message hedgerow.v1.FindDeclarationResponse
@@ -1207,7 +1300,7 @@ export type FindDeclarationResponse = Message<"hedgerow.v1.FindDeclarationRespon
  * Use `create(FindDeclarationResponseSchema)` to create a new message.
  */
 export const FindDeclarationResponseSchema: GenMessage<FindDeclarationResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 42);
+  messageDesc(file_hedgerow_v1_claims, 45);
 
 /**
  * The stored expression and zone of a schedule.
@@ -1238,7 +1331,7 @@ export type MeasureAbsenceRequest = Message<"hedgerow.v1.MeasureAbsenceRequest">
  * Use `create(MeasureAbsenceRequestSchema)` to create a new message.
  */
 export const MeasureAbsenceRequestSchema: GenMessage<MeasureAbsenceRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 43);
+  messageDesc(file_hedgerow_v1_claims, 46);
 
 /**
  * @generated from message hedgerow.v1.MeasureAbsenceResponse
@@ -1257,7 +1350,7 @@ export type MeasureAbsenceResponse = Message<"hedgerow.v1.MeasureAbsenceResponse
  * Use `create(MeasureAbsenceResponseSchema)` to create a new message.
  */
 export const MeasureAbsenceResponseSchema: GenMessage<MeasureAbsenceResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 44);
+  messageDesc(file_hedgerow_v1_claims, 47);
 
 /**
  * @generated from message hedgerow.v1.FollowRunRequest
@@ -1290,7 +1383,7 @@ export type FollowRunRequest = Message<"hedgerow.v1.FollowRunRequest"> & {
  * Use `create(FollowRunRequestSchema)` to create a new message.
  */
 export const FollowRunRequestSchema: GenMessage<FollowRunRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 45);
+  messageDesc(file_hedgerow_v1_claims, 48);
 
 /**
  * @generated from message hedgerow.v1.FollowRunResponse
@@ -1309,7 +1402,7 @@ export type FollowRunResponse = Message<"hedgerow.v1.FollowRunResponse"> & {
  * Use `create(FollowRunResponseSchema)` to create a new message.
  */
 export const FollowRunResponseSchema: GenMessage<FollowRunResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 46);
+  messageDesc(file_hedgerow_v1_claims, 49);
 
 /**
  * The leader answers these calls, unless the comment names another node. Other nodes fail with `not_leader`, and name
@@ -1401,6 +1494,16 @@ export const ClaimService: GenService<{
     methodKind: "unary";
     input: typeof AwaitLockRequestSchema;
     output: typeof AwaitLockResponseSchema;
+  },
+  /**
+   * Reserves the positions of clients whose calls have ended, until their next calls. Since 0.11.0.
+   *
+   * @generated from rpc hedgerow.v1.ClaimService.ReservePositions
+   */
+  reservePositions: {
+    methodKind: "unary";
+    input: typeof ReservePositionsRequestSchema;
+    output: typeof ReservePositionsResponseSchema;
   },
   /**
    * Leaves the queue for a lock.

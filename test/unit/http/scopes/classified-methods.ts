@@ -121,11 +121,11 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "heartbeats resumable resumeToken",
     request: (topic) => ({ topic }),
   },
-  acquireLock: named("write", "leaseMs wait token waited label waitId acquisitionId", {
+  acquireLock: named("write", "leaseMs wait token waited label waitId acquisitionId nextWaitId", {
     wait: "0s",
   }),
   releaseLock: named("write", "token", { token: "1" }),
-  acquireSemaphore: named("write", "limit owner wait hold waited waitId", {
+  acquireSemaphore: named("write", "limit owner wait hold waited waitId nextWaitId", {
     limit: 9,
     owner: "o",
     wait: "0s",

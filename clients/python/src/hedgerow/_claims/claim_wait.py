@@ -1,7 +1,7 @@
 """Decides whether a wait for a lock or permit continues after a failed call."""
 
 import uuid
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
@@ -16,8 +16,25 @@ _SILENCE_CODES = ("unavailable", "timeout", "outcome_unknown")
 """Errors that a wrong address can cause."""
 _NODE_HAS_WAITED = 1
 """Seconds after which a broken call shows that a node has held it, and then died. A wrong address fails sooner."""
+_MAX_WAIT = 8
+"""Maximum seconds that one call waits. Proxies end requests that are idle for longer."""
+_LAST_WAIT = 7
+"""The last seconds of a wait get a call of their own. The call before may time out on a silent connection."""
 _MIN_WAIT = 0.001
 """Seconds. A request counts its wait in milliseconds."""
+
+
+class WaitCall(NamedTuple):
+    """One call of a wait."""
+
+    wait: float
+    """Seconds for which the node may hold the call."""
+    waited: float
+    """Seconds that earlier calls have waited, which give the caller its position in the queue."""
+    hold: str
+    wait_id: str
+    next_wait_id: str | None
+    """The `wait_id` of the call that follows if this one's wait elapses. The leader reserves its position."""
 
 
 class ClaimWait:
@@ -38,6 +55,15 @@ class ClaimWait:
         self._earlier_grant: Literal["none", "lost", "unknown"] = "none"
         """Whether an earlier call of this wait has got a grant. The node may keep that until its lease ends."""
         self._failures = 0
+        self._next_wait_id: str | None = None
+
+    def next_call(self, sent_at: float) -> WaitCall:
+        remaining = max(0, self.deadline - sent_at)
+        is_last = remaining <= _MAX_WAIT
+        seconds = remaining if is_last else min(_MAX_WAIT, remaining - _LAST_WAIT)
+        wait_id = self._next_wait_id or str(uuid.uuid4())
+        self._next_wait_id = None if is_last else str(uuid.uuid4())
+        return WaitCall(seconds, sent_at - self.since, self.hold, wait_id, self._next_wait_id)
 
     def pause_after(self, error: HedgerowError, sent_at: float) -> float | None:
         """Returns the seconds before the next call, or None if the error ends the wait.

@@ -2,7 +2,6 @@
 
 import asyncio
 import math
-import uuid
 import weakref
 from collections.abc import Coroutine
 from contextlib import suppress
@@ -23,17 +22,13 @@ from .._transport.retry_rules import is_outcome_unknown
 from .._types import Fence
 from .cancel_wait import CANCELED_OPEN, cancel_wait
 from .claim import Claim, Grant
-from .claim_wait import ClaimWait
+from .claim_wait import ClaimWait, WaitCall
 from .grant_requests import RESPONSE_TIMEOUT, GrantRequests, LockRequests, PermitRequests
 from .renewer import Renewer
 
 DEFAULT_LEASE = 10
 """Seconds. All users of a lock must give the same lease, so all clients have this default."""
 
-_MAX_WAIT = 8
-"""Maximum seconds that one call waits. Proxies end requests that are idle for longer."""
-_LAST_WAIT = 7
-"""The last seconds of a wait get a call of their own. The call before may time out on a silent connection."""
 _DEADLINE_GRACE = 0.25
 """Seconds for which a wait outlasts its timeout, since the node's response may be on its way."""
 _MIN_RESPONSE_TIMEOUT = 1
@@ -181,14 +176,12 @@ class Claims:
         """Repeats the call until a grant is confirmed, or until `wait` gives up.
 
         `wait` goes on while the caller has time: at once if the claim is still taken, and with a back-off during an
-        outage. Any other error ends it. `waited` keeps the caller's position in the queue from one call to the next.
+        outage. Any other error ends it.
         """
         while True:
             sent_at = now()
-            remaining = max(0, wait.deadline - sent_at)
-            seconds = min(_MAX_WAIT, remaining - _LAST_WAIT) if remaining > _MAX_WAIT else remaining
             try:
-                grant = await self._await_grant(requests, seconds, sent_at - wait.since, wait.hold)
+                grant = await self._await_grant(requests, wait.next_call(sent_at))
                 return await self._confirm(requests, Claim(requests.what, grant, sent_at, self.renewer))
             except HedgerowError as error:
                 if error.code == "already_held" and requests.what in self._canceled and not wait.is_try:
@@ -204,10 +197,10 @@ class Claims:
                     logger.warning("the wait for %s failed, and continues: %s", requests.what, error)
             await sleep(pause)
 
-    async def _await_grant(self, requests: GrantRequests, seconds: float, waited: float, hold: str) -> Grant:
+    async def _await_grant(self, requests: GrantRequests, call: WaitCall) -> Grant:
         """Makes one call. Its request outlasts a cancellation, since only the response has a grant's token."""
-        wait_id = str(uuid.uuid4())
-        request = asyncio.create_task(requests.request_grant(seconds, waited, wait_id, hold))
+        wait_id = call.wait_id
+        request = asyncio.create_task(requests.request_grant(call))
         try:
             await asyncio.wait([request])
         except asyncio.CancelledError:

@@ -17,6 +17,7 @@ from .._transport.service import Service
 from .._worker_name import worker_name
 from .claim import Grant
 from .claim_renewals import CLAIM_RENEWALS, ClaimRenewal
+from .claim_wait import WaitCall
 
 RESPONSE_TIMEOUT = 5
 """Seconds after the end of the wait within which a node must respond. It may have to find a new leader first."""
@@ -37,19 +38,20 @@ class LockRequests:
         self._label = label
         self._lease_ms = lease_ms_of(lease)
 
-    async def request_grant(self, wait: float, waited: float, wait_id: str, hold: str) -> Grant:
-        """Makes one attempt, which the node holds for up to `wait` seconds. `waited` keeps the queue position."""
+    async def request_grant(self, call: WaitCall) -> Grant:
+        """Makes one attempt."""
         calls, name = self._calls, self._name
         request = pb.AcquireLockRequest(
             name=name,
             lease_ms=self._lease_ms,
             label=self._label,
-            wait=_duration_of(wait),
-            waited=_duration_of(waited),
-            wait_id=wait_id,
-            acquisition_id=hold,
+            wait=_duration_of(call.wait),
+            waited=_duration_of(call.waited),
+            wait_id=call.wait_id,
+            next_wait_id=call.next_wait_id,
+            acquisition_id=call.hold,
         )
-        granted = await calls.attempt(Service.acquire_lock, request, _attempt_timeout(calls, wait))
+        granted = await calls.attempt(Service.acquire_lock, request, _attempt_timeout(calls, call.wait))
         renewal = pb.AcquireLockRequest(name=name, lease_ms=self._lease_ms, token=granted.token)
 
         async def release(timeout: float) -> None:
@@ -76,9 +78,9 @@ class PermitRequests:
         self._has_asked = False
         """Whether a request was sent to a node that knows holds. Another would release any permit of the owner."""
 
-    async def request_grant(self, wait: float, waited: float, wait_id: str, hold: str) -> Grant:
+    async def request_grant(self, call: WaitCall) -> Grant:
         """As for a lock. `hold` names the permit, also in its renewals and its release."""
-        calls, name, limit = self._calls, self._name, self._limit
+        calls, name, limit, hold = self._calls, self._name, self._limit, call.hold
         if self._owner is not None and not self._hold_support.is_known:
             sent_at = now()
             self._hold_support.check(await calls.attempt(Service.status, pb.StatusRequest(), RESPONSE_TIMEOUT), sent_at)
@@ -88,11 +90,12 @@ class PermitRequests:
             limit=limit,
             owner=owner,
             hold=hold,
-            wait=_duration_of(wait),
-            waited=_duration_of(waited),
-            wait_id=wait_id,
+            wait=_duration_of(call.wait),
+            waited=_duration_of(call.waited),
+            wait_id=call.wait_id,
+            next_wait_id=call.next_wait_id,
         )
-        granted = await calls.attempt(Service.acquire_semaphore, request, _attempt_timeout(calls, wait))
+        granted = await calls.attempt(Service.acquire_semaphore, request, _attempt_timeout(calls, call.wait))
         renewal = pb.AcquireSemaphoreRequest(name=name, limit=limit, owner=owner, hold=hold, wait=Duration())
         release = partial(self.release, hold)
         return _grant_of(calls, owner, granted.lease, renewal, release)

@@ -1,0 +1,218 @@
+// A client waits for a lock or permit in several calls. Its position outlasts the pause between two of them.
+import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { RESERVATION_MS } from "../../../src/lease/wait-ids.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+const CALL_MS = 1_500;
+const LONG_MS = 60_000;
+
+let story: Story;
+let nodes: ReturnType<Story["leaderFirst"]>;
+/** The callers that have got the claim, in that order. */
+let served: string[];
+beforeEach(() => {
+  story = new Story();
+  nodes = story.leaderFirst();
+  served = [];
+});
+afterEach(() => expect(story.wrong).toEqual([]));
+
+interface Call {
+  readonly waitMs: number;
+  readonly waitedMs: number;
+  readonly waitId: string;
+  readonly nextWaitId?: string;
+}
+type Release = () => Promise<unknown>;
+
+/** `inBatch` makes the first attempt of a call in a batch, which resolves to null if it would have to queue. */
+const KINDS = {
+  async lock({ core }: SimulatedNode, call: Call, inBatch: boolean): Promise<Release | null> {
+    const { leases } = core.locks;
+    const request = { name: "jobs", leaseMs: LONG_MS, ...call };
+    const held = await (inBatch ? leases.acquireIfFree(request, {}) : leases.acquire(request, {}));
+    return held && (() => leases.release("jobs", held.token, {}));
+  },
+  async permit({ core }: SimulatedNode, call: Call, inBatch: boolean): Promise<Release | null> {
+    const { leases } = core.semaphores;
+    // Each call has a new owner, as in the Python client.
+    const request = { semaphore: "jobs", limit: 1, owner: call.waitId, hold: call.waitId, ...call };
+    const limits = { timeoutMs: 2 * LONG_MS };
+    const leaseMs = await (inBatch
+      ? leases.acquireIfFree(request, limits)
+      : leases.acquire(request, limits));
+    return leaseMs === null ? null : () => leases.release("jobs", call.waitId, {});
+  },
+};
+
+describe.each(["lock", "permit"] as const)("a %s", (kind) => {
+  class Caller {
+    readonly #since = story.now;
+    #calls = 0;
+    /** Resolves when the last call has ended: to the code of its error, or to "served". */
+    ended!: Promise<string>;
+
+    constructor(readonly name: string) {}
+
+    /** Starts a call, which releases the claim as soon as it has it. */
+    call(node: number, waitMs: number, continues = false): this {
+      const waitId = `${this.name}${this.#calls++}`;
+      const next = continues && { nextWaitId: `${this.name}${this.#calls}` };
+      const call = { waitMs, waitedMs: story.now - this.#since, waitId, ...next };
+      const take = (inBatch: boolean) => KINDS[kind](nodes[node] as SimulatedNode, call, inBatch);
+      const serve = async () => {
+        const release = (await take(true)) ?? (await take(false));
+        served.push(this.name);
+        await release?.();
+        return "served";
+      };
+      this.ended = serve().catch((error) => error.code);
+      story.pass(100);
+      return this;
+    }
+
+    endCall(): void {
+      expect(story.value(this.ended)).toBe("not_acquired");
+    }
+  }
+
+  function hold(): () => void {
+    const call = { waitMs: 0, waitedMs: 0, waitId: "holder" };
+    const release = story.value(KINDS[kind](nodes[0], call, false)) as Release;
+    return () => void story.value(release());
+  }
+
+  const PLACES = [0, 1, 2].flatMap((later) => [0, 1, 2].map((next) => [later, next] as const));
+
+  test.each(PLACES)(
+    "that is released between two calls goes to their client: the later waiter is at node %d, the next call at node %d",
+    (later, next) => {
+      const release = hold();
+      const a = new Caller("A").call(1, CALL_MS, true);
+      new Caller("B").call(later, LONG_MS);
+      a.endCall();
+      story.pass(100);
+      release();
+      story.pass(250);
+      expect(served).toEqual([]);
+      a.call(next, LONG_MS);
+      expect(served).toEqual(["A", "B"]);
+    },
+  );
+
+  test.each(PLACES)(
+    "that is released during a client's next call goes to that client: the later waiter is at node %d, the call at node %d",
+    (later, next) => {
+      const release = hold();
+      const a = new Caller("A").call(1, CALL_MS);
+      new Caller("B").call(later, LONG_MS);
+      a.endCall();
+      story.pass(100);
+      a.call(next, LONG_MS);
+      release();
+      story.pass(100);
+      expect(served).toEqual(["A", "B"]);
+    },
+  );
+
+  test("waits for a client between two calls, although it was not the first waiter at its node", () => {
+    const release = hold();
+    new Caller("A").call(1, LONG_MS);
+    const b = new Caller("B").call(1, CALL_MS, true);
+    new Caller("C").call(1, LONG_MS);
+    new Caller("D").call(2, LONG_MS);
+    b.endCall();
+    release();
+    story.pass(250);
+    expect(served).toEqual(["A"]);
+    b.call(1, LONG_MS);
+    story.pass(100);
+    expect(served.slice(0, 2)).toEqual(["A", "B"]);
+    expect(served).toHaveLength(4);
+  });
+
+  test("that is free does not go to a newcomer while the only waiter is between two calls", () => {
+    const release = hold();
+    const a = new Caller("A").call(1, CALL_MS, true);
+    a.endCall();
+    release();
+    new Caller("B").call(2, LONG_MS);
+    a.call(1, LONG_MS);
+    expect(served).toEqual(["A", "B"]);
+  });
+
+  test.each([-3, -2, -1, 0, 1, 2, 3])(
+    "that is released %d ms after the end of a call's wait goes to that client",
+    (ms) => {
+      const release = hold();
+      const endsAt = story.now + CALL_MS;
+      const a = new Caller("A").call(1, CALL_MS, true);
+      new Caller("B").call(2, LONG_MS);
+      story.pass(endsAt + ms - story.now);
+      release();
+      if (story.value(a.ended) === "not_acquired") a.call(1, LONG_MS);
+      story.pass(100);
+      expect(served).toEqual(["A", "B"]);
+    },
+  );
+
+  test("goes to the next waiter at once after a client's last call", () => {
+    const release = hold();
+    const a = new Caller("A").call(1, CALL_MS);
+    new Caller("B").call(2, LONG_MS);
+    a.endCall();
+    release();
+    story.pass(50);
+    expect(served).toEqual(["B"]);
+  });
+
+  test("goes to the next waiter within a second if a client does not call again", () => {
+    const release = hold();
+    const a = new Caller("A").call(1, CALL_MS, true);
+    new Caller("B").call(2, LONG_MS);
+    a.endCall();
+    release();
+    story.pass(RESERVATION_MS + 50);
+    expect(served).toEqual(["B"]);
+    new Caller("C").call(2, LONG_MS);
+    expect(served).toEqual(["B", "C"]);
+    const { locks, semaphores } = nodes[0].core;
+    expect([locks.queues.queues.size, semaphores.server.semaphores.size]).toEqual([0, 0]);
+  });
+});
+
+test("the leader counts each caller of a lock once, after an older caller has returned to its node", () => {
+  const call = (waitId: string, waitMs: number, waitedMs = 0, nextWaitId = `${waitId}+`) =>
+    KINDS.lock(nodes[1], { waitId, waitMs, waitedMs, nextWaitId }, false);
+  story.value(call("holder", 0));
+  const first = call("A", CALL_MS);
+  story.pass(100);
+  for (const name of ["B", "C", "D"]) call(name, LONG_MS).catch(() => {});
+  expect(story.outcome(first).error?.code).toBe("not_acquired");
+  story.pass(100);
+  const waiting = () => nodes[0].core.locks.queues.queues.get("jobs")?.callers;
+  expect(waiting()).toBe(3);
+  call("A+", LONG_MS, CALL_MS + 100).catch(() => {});
+  story.pass(100);
+  expect(waiting()).toBe(4);
+});
+
+test("locks with waiters ahead do not delay a node's other waiters", () => {
+  const names = Array.from({ length: 200 }, (_, i) => `job-${i}`);
+  const [leader, second, third] = nodes;
+  for (const name of names) story.value(leader.core.locks.lock(name).acquire());
+  for (const { core } of [second, third]) {
+    for (const name of names)
+      core.locks
+        .lock(name)
+        .acquire()
+        .catch(() => {});
+    story.pass(300);
+  }
+  const { queues } = leader.core.locks.queues;
+  expect(names.filter((name) => queues.get(name)?.length !== 2)).toEqual([]);
+});

@@ -57,8 +57,10 @@ export default command({
       const unset = declared?.names.filter(
         (name) => !alarms.some((set) => (set.name ?? "") === name),
       );
-      if (unset?.length)
-        context.stdout.write(`\ndeclared, but not set: ${unset.map(nameCell).join(", ")}\n`);
+      if (unset?.length) {
+        const names = oneLine(unset.map(nameCell).join(", "));
+        context.stdout.write(`\ndeclared, but not set: ${names}\n`);
+      }
       if (queued.calls.length > 0) context.stdout.write(`\n${callsTable(queued.calls)}`);
       if (queued.next !== "")
         context.stdout.write('"hedgerow inbox calls" lists the later calls\n');

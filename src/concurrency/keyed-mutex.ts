@@ -19,15 +19,6 @@ export class KeyedMutex {
     return this.#waiting;
   }
 
-  isHeld(name: string): boolean {
-    return this.#held.has(name);
-  }
-
-  /** Number of callers that wait for the mutex of `name`. */
-  waitingFor(name: string): number {
-    return this.#held.get(name)?.size ?? 0;
-  }
-
   /**
    * Acquires the mutex of `name`. Disposing the result releases it. Returns no promise if the mutex is free, since
    * thousands of callers may arrive at once. Throws `overloaded`, and the operation's error when it ends.

@@ -47,9 +47,12 @@ interface QueueQuery {
   readonly resolve: (mayHaveWaiters: boolean) => void;
 }
 
-interface PendingReservation extends Pick<QueueRequest, "name" | "since"> {
+interface PendingReservation {
+  readonly name: string;
   readonly waitId: string;
-  readonly resolve: () => void;
+  /** Start of the wait; undefined ends the reservation. */
+  readonly since?: number;
+  readonly resolve?: () => void;
 }
 
 interface ReleaseReport {
@@ -107,6 +110,11 @@ export class LockQueueClient {
     return new Promise((resolve) => this.#reservations.add({ name, waitId, since, resolve }));
   }
 
+  /** Ends the reservation of a call that does not enter the queue yet. If the message is lost, the reservation expires. */
+  endReservation(name: string, waitId: string): void {
+    this.#reservations.add({ name, waitId });
+  }
+
   /**
    * Leaves the queue: the lock was acquired with `token`, or is not wanted any more (0). If the message is lost, the
    * next waiter starts a moment later.
@@ -148,12 +156,12 @@ export class LockQueueClient {
       reservations: batch.map(({ name, waitId, since }) => ({
         name,
         waitId,
-        waitedMs: this.#waitedMs(since),
+        waitedMs: since === undefined ? undefined : this.#waitedMs(since),
       })),
     });
     if (this.#hasCurrentLeader())
       await this.#ask(reservePositions, request, { timeoutMs: RESERVE_TIMEOUT_MS }, 1);
-    for (const { resolve } of batch) resolve();
+    for (const { resolve } of batch) resolve?.();
   }
 
   #waitedMs(since: number): number {

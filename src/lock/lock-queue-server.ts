@@ -67,7 +67,7 @@ export class LockQueueServer {
     return { ahead: this.#queueOf(name).enter(waiter, callersBehind, now, waitId) };
   }
 
-  /** Reserves positions, as far as the queues have capacity. Throws `not_leader`. */
+  /** Reserves positions as far as the queues have capacity, and ends reservations. Throws `not_leader`. */
   serveReserve({
     reservations,
     member,
@@ -78,8 +78,9 @@ export class LockQueueServer {
     for (const { name, waitId, waitedMs } of reservations) {
       checkWaitId(waitId);
       this.#checkLeads(name);
-      if (this.#total.waiting >= MAX_WAITERS) break;
-      this.#queueOf(name).reserve({ contender: waitId, member, since: now - waitedMs }, now);
+      if (waitedMs === undefined) this.#queues.get(name)?.endReservation(waitId);
+      else if (this.#total.waiting < MAX_WAITERS)
+        this.#queueOf(name).reserve({ contender: waitId, member, since: now - waitedMs }, now);
     }
     return {};
   }
@@ -120,7 +121,7 @@ export class LockQueueServer {
   /** Queues with waiters, by lock name. */
   get queues(): ReadonlyMap<string, LockQueue> {
     this.#sweep(this.options.runtime.clock.now());
-    return new Map(this.#queues.entries().filter(([, queue]) => queue.length > 0));
+    return new Map(this.#queues.entries().filter(([, queue]) => queue.first(1).length > 0));
   }
 
   /** Drops all queues, and ends their notifications. */
@@ -184,7 +185,7 @@ interface QueueEntry extends LockWaiter {
   callersBehind: number;
   /** Whether the waiter was notified that the lock is free, and has neither taken it nor asked again. */
   notified: boolean;
-  /** Removes a reservation, whose `contender` is the id of a client's next call; null for a waiter. */
+  /** Ends a reservation, whose `contender` is the id of a client's next call; null for a waiter. */
   readonly expiry: Timer | null;
 }
 
@@ -203,7 +204,9 @@ export class LockQueue {
   #newest = 0;
   /** Address of the holder, and the next waiter that was last reported to it. */
   #holder: { readonly member: string; reportedNext: string | null } | null = null;
-  #entries: QueueEntry[] = [];
+  /** Waiters and reservations. */
+  readonly #entries: QueueEntry[] = [];
+  readonly #reservations = new Map<string, QueueEntry>();
 
   /** `total` counts the waiters of all queues. */
   constructor(
@@ -234,34 +237,47 @@ export class LockQueue {
   /** Enters a waiter or keeps its position. Ends the reservation for `waitId`. Returns the number of waiters ahead. */
   enter(waiter: LockWaiter, callersBehind: number, now: number, waitId?: string): number {
     this.seenAt = now;
-    const known = this.#entries.findIndex(({ contender }) => contender === waiter.contender);
-    const entry = this.#entries[known];
-    if (entry !== undefined) {
+    const known = this.#waiterOf(waiter.contender);
+    if (known !== undefined) {
       // A notified waiter has read the row and asks again, so the lock is not free.
-      if (entry.notified) this.#freed = null;
-      entry.notified = false;
-      entry.seenAt = now;
-      entry.callersBehind = callersBehind;
-      return known;
+      if (known.notified) this.#freed = null;
+      known.notified = false;
+      known.seenAt = now;
+      known.callersBehind = callersBehind;
+      return this.#countAhead(known);
     }
     const added = { ...waiter, callersBehind, seenAt: now, notified: false, expiry: null };
     this.#insert(added);
-    this.#remove(({ contender, expiry }) => expiry !== null && contender === waitId);
-    return this.#entries.indexOf(added);
+    if (waitId !== undefined) this.endReservation(waitId);
+    this.#notifyHolder();
+    return this.#countAhead(added);
   }
 
   /** Keeps a position for a client's next call. The reservation counts as a waiter that does not take the lock. */
   reserve(waiter: LockWaiter, now: number): void {
+    const { contender: waitId } = waiter;
+    if (this.#reservations.has(waitId)) return;
     this.seenAt = now;
-    const expire = () => this.#remove((entry) => entry.expiry === expiry);
-    const expiry: Timer = this.access.runtime.clock.schedule(RESERVATION_MS, expire);
-    this.#insert({ ...waiter, callersBehind: 0, seenAt: now, notified: false, expiry });
+    const expiry = this.access.runtime.clock.schedule(RESERVATION_MS, () =>
+      this.endReservation(waitId),
+    );
+    const entry = { ...waiter, callersBehind: 0, seenAt: now, notified: false, expiry };
+    this.#reservations.set(waitId, entry);
+    this.#insert(entry);
     this.#notifyHolder();
   }
 
-  /** Removes a waiter, but no reservation: a holder takes that for a waiter that has left. */
+  endReservation(waitId: string): void {
+    const entry = this.#reservations.get(waitId);
+    if (entry === undefined) return;
+    this.#reservations.delete(waitId);
+    entry.expiry?.cancel();
+    this.#remove(entry);
+  }
+
+  /** Removes a waiter. Keeps reservations, since a holder reports one as a waiter that has left. */
   leave(contender: string): void {
-    this.#remove((entry) => entry.expiry === null && entry.contender === contender);
+    this.#remove(this.#waiterOf(contender));
   }
 
   /** Records that the lock was acquired. Messages can overtake each other, so its release may be known already. */
@@ -308,14 +324,26 @@ export class LockQueue {
     this.total.waiting++;
   }
 
-  /** Removes the first matching entry. If it was notified that the lock is free, the next waiter is notified at once. */
-  #remove(matches: (entry: QueueEntry) => boolean): void {
-    const at = this.#entries.findIndex(matches);
-    const [left] = at < 0 ? [] : this.#entries.splice(at, 1);
-    if (left !== undefined) this.total.waiting--;
-    left?.expiry?.cancel();
-    if (left?.notified === true) this.#notifyNext();
+  /** If the entry was notified that the lock is free, the next waiter is notified at once. */
+  #remove(entry: QueueEntry | undefined): void {
+    if (entry !== undefined) {
+      this.#entries.splice(this.#entries.indexOf(entry), 1);
+      this.total.waiting--;
+      if (entry.notified) this.#notifyNext();
+    }
     this.#notifyHolder();
+  }
+
+  #waiterOf(contender: string): QueueEntry | undefined {
+    return this.#entries.find((entry) => entry.contender === contender && entry.expiry === null);
+  }
+
+  /** All reservations count as one waiter, since they end long before the waiter asks again. */
+  #countAhead(entry: QueueEntry): number {
+    const at = this.#entries.indexOf(entry);
+    if (this.#reservations.size === 0) return at;
+    const waiters = this.#entries.slice(0, at).filter(({ expiry }) => expiry === null).length;
+    return Math.min(at, waiters + 1);
   }
 
   /** Gives the notified waiter time to take the lock. */

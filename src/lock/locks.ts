@@ -19,6 +19,7 @@ import { untilEnded } from "../portable/held-task.ts";
 import { Lease } from "../lease/lease.ts";
 import { nameOfRow, namedRowName } from "../lease/row-name.ts";
 import { lockTiming } from "../lease/timing.ts";
+import { RESERVATION_MS } from "../lease/wait-ids.ts";
 import { AbandonedLocks } from "./abandoned-locks.ts";
 import { Acquisition, type LeaseEvents } from "./acquisition.ts";
 import { ExpiredLocks } from "./expired-locks.ts";
@@ -65,7 +66,7 @@ const RELEASE_AT_STOP_MS = 2_000;
 const NOTIFY_AT_STOP_MS = 300;
 /** Limits of concurrent releases. No release is rejected: there are no more of them than held locks. */
 const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 128, waiting: Infinity };
-/** Limits of concurrent first reads of a lock. Each may need several calls to the store, which block the event loop. */
+/** Limits of callers that enter a queue at once. A first waiter may need several calls to the store, which block the event loop. */
 const FIRST_READ_BOUNDS = { ...CALL_BOUNDS, running: 16 };
 
 /**
@@ -264,12 +265,18 @@ export class Locks {
   ): Promise<Held | HeldLock> {
     const { name } = terms;
     const { clock, random } = this.options.runtime;
-    const since = clock.now() - (call.waitedMs ?? 0);
+    const { waitId, waitedMs = 0 } = call;
+    const since = clock.now() - waitedMs;
     using operation = new Operation(clock, quoted(name), call, Infinity, this.#stopped.signal);
     operation.check();
     using waiter = this.#waiters.enter(name, since);
     try {
-      if (waiter.turn !== null) await operation.race(waiter.turn.promise);
+      if (waiter.turn !== null) {
+        // A first call has no reservation, and saves this message. Clients send the second after a second or later.
+        if (waitId !== undefined && waitedMs >= RESERVATION_MS)
+          this.#client.endReservation(name, waitId);
+        await operation.race(waiter.turn.promise);
+      }
       // A caller that has met another at this node expects more waiters.
       const free = waiter.isAlone
         ? await this.#free.acquire(terms, operation, accept).catch((error: unknown) => {
@@ -284,7 +291,7 @@ export class Locks {
         name,
         contender: random.id(),
         since,
-        waitId: call.waitId,
+        waitId,
         callersBehind: () => this.#waiters.callersBehind(name, waiter),
         openLease: (contending) => this.#openLease(terms, contending),
       });
@@ -299,12 +306,12 @@ export class Locks {
       if (acquisition !== null) this.#end(name, acquisition.abandon(reserving));
       // The node's next caller starts only afterwards, since it would find no waiter ahead.
       if (reserving !== null) await reserving;
-      throw acquisition === null ? error : this.#explainWait(error, name, acquisition);
+      throw acquisition === null ? error : this.#waitError(error, name, acquisition);
     }
   }
 
   /** Adds to a timeout why the lock was not acquired. */
-  #explainWait(error: unknown, name: string, { failure, hasMissed }: Acquisition): unknown {
+  #waitError(error: unknown, name: string, { failure, hasMissed }: Acquisition): unknown {
     const other = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
     const holder = this.#held.has(name) ? "this node holds the lock: release it first" : other;
     return explainIfTimeout(error, failure?.message ?? holder, failure ?? error);

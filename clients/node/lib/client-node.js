@@ -3342,12 +3342,6 @@ class KeyedMutex {
   get waiting() {
     return this.#waiting;
   }
-  isHeld(name) {
-    return this.#held.has(name);
-  }
-  waitingFor(name) {
-    return this.#held.get(name)?.size ?? 0;
-  }
   take(name, operation) {
     if (this.#waiting >= MAX_WAITING) {
       const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
@@ -5983,7 +5977,13 @@ function isRefusal(error) {
 async function grantByCall({ runtime, acquiring, holding, sharedRenewals: renewals }, calls, { hold, waitId, nextWaitId, waitMs, waitedMs, signal }, onUnreleased) {
   let __stack = [];
   try {
-    const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId, nextWaitId };
+    const request = {
+      hold,
+      wait: durationOf(waitMs),
+      waited: durationOf(waitedMs),
+      waitId,
+      nextWaitId
+    };
     const sentAt = runtime.clock.now();
     const timeoutMs = waitMs + RESPONSE_MS;
     const wait = __using(__stack, new CancelableWait(runtime.clock, holding, waitId, signal), 0);

@@ -15,8 +15,8 @@ export interface PermitWaiter {
   readonly isShared?: boolean;
   /** See `WaitIds`. */
   readonly waitId?: string | undefined;
-  /** Whether the entry only keeps a position for a client's next call. It gets no permit. Default false. */
-  readonly isReservation?: boolean;
+  /** For a reservation, which gets no permit: the withdrawn request whose position it keeps. */
+  readonly reservedBy?: PermitWaiter;
 }
 
 interface Queued extends PermitWaiter {

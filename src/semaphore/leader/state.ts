@@ -115,9 +115,9 @@ export class SemaphoreState {
     return this.#heldBy(ref)?.isRevoked === true;
   }
 
-  /** The first `count` waiters. */
+  /** The first `count` waiters. A reservation appears as the request that has made it. */
   waiters(count: number): PermitWaiter[] {
-    return this.#queue.first(count).filter(isWaiter);
+    return this.#queue.first(count).map((entry) => entry.reservedBy ?? entry);
   }
 
   /** Whether this leader has no state to keep. */
@@ -213,15 +213,15 @@ export class SemaphoreState {
    */
   reserve(ref: PermitRef, waitId: string): PermitRef | null {
     const waiter = this.#queue.find(ref) ?? this.#heldBy(ref)?.waiter ?? null;
-    const reservation = reservationOf(waitId);
+    const reservation = reservedPositionOf(waitId);
     if (waiter === null || this.#queue.ofOwner(reservation.owner) !== null) return null;
     const permit = { ...waiter.permit, ...reservation };
-    this.#queue.enter({ ...waiter, permit, waits: true, isReservation: true });
+    this.#queue.enter({ ...waiter, permit, waits: true, reservedBy: waiter });
     return reservation;
   }
 
   hasReservation({ waitId }: PermitWaiter): boolean {
-    return waitId !== undefined && this.#queue.find(reservationOf(waitId)) !== null;
+    return waitId !== undefined && this.#queue.find(reservedPositionOf(waitId)) !== null;
   }
 
   /** State of a request; null if it is not known any more. */
@@ -310,7 +310,7 @@ export class SemaphoreState {
     // Released permits already count as free. So none is granted while more of them remain than this change can
     // delete.
     const count = leaving > MAX_CHANGES ? 0 : Math.min(MAX_CHANGES, this.#due);
-    const due = this.#queue.first(count).filter(isWaiter);
+    const due = this.#queue.first(count).filter(({ reservedBy }) => reservedBy === undefined);
     if (leaving + due.length + this.#unmarked.size === 0) return null;
     const limit = due[0]?.limit ?? 1; // only checked when permits are granted
     const others = due.findIndex((waiter) => waiter.limit !== limit); // other limits need a change of their own
@@ -364,7 +364,7 @@ export class SemaphoreState {
   /** Removes the request's reservation. A client's first attempt does not wait, and so takes only one that is due. */
   #takeReservation({ waitId, waits }: PermitWaiter): PermitWaiter | null {
     if (waitId === undefined) return null;
-    const reservation = reservationOf(waitId);
+    const reservation = reservedPositionOf(waitId);
     return waits || this.find(reservation) === "due" ? this.#queue.leave(reservation) : null;
   }
 
@@ -399,12 +399,8 @@ export class SemaphoreState {
 }
 
 /** No caller can have this owner, since a name with a lone surrogate is refused. */
-function reservationOf(waitId: string): PermitRef {
+function reservedPositionOf(waitId: string): PermitRef {
   return { owner: `\ud800${waitId}`, grant: waitId };
-}
-
-function isWaiter({ isReservation = false }: PermitWaiter): boolean {
-  return !isReservation;
 }
 
 function isForeign({ expiresAt }: Held): boolean {

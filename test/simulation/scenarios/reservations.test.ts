@@ -1,6 +1,9 @@
 // A client waits for a lock or permit in several calls. Its position outlasts the pause between two of them.
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { create } from "@bufbuild/protobuf";
+import { LockReservationSchema } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { RESERVATION_MS } from "../../../src/lease/wait-ids.ts";
+import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
@@ -199,6 +202,31 @@ test("the leader counts each caller of a lock once, after an older caller has re
   call("A+", LONG_MS, CALL_MS + 100).catch(() => {});
   story.pass(100);
   expect(waiting()).toBe(4);
+});
+
+test("a lock is handed over at once after many clients have returned, although their next calls were slower", () => {
+  const call = (waitId: string, waitMs: number, waitedMs = 0) =>
+    KINDS.lock(nodes[1], { waitId, waitMs, waitedMs, nextWaitId: `${waitId}+` }, false);
+  const release = story.value(call("holder", 0)) as Release;
+  const ids = Array.from({ length: 20 }, (_, i) => `caller-${i}`);
+  story.value(Promise.allSettled(ids.map((id) => call(id, CALL_MS))));
+  story.pass(30);
+  const returned = ids.map(async (id) => (await call(`${id}+`, LONG_MS, CALL_MS))?.());
+  story.pass(20);
+  story.value(release());
+  expect(story.outcome(Promise.all(returned)).tookMs).toBeLessThan(HANDOVER_MS);
+});
+
+test("a reservation that is sent twice ends with its call", () => {
+  const { queues } = nodes[0].core.locks;
+  const reservation = create(LockReservationSchema, {
+    name: "jobs",
+    waitId: "next",
+    waitedMs: 5_000,
+  });
+  queues.serveReserve({ member: nodes[1].address, reservations: [reservation, reservation] });
+  const call = { waitId: "next", waitMs: LONG_MS, waitedMs: 4_000 };
+  expect(story.outcome(KINDS.lock(nodes[1], call, false)).tookMs).toBeLessThan(50);
 });
 
 test("locks with waiters ahead do not delay a node's other waiters", () => {

@@ -53,7 +53,7 @@ export function noWorkerProblem(
   const silent = attach?.nodes.flatMap(({ address, error }) => (error === "" ? [] : address)) ?? [];
   if (silent.length > 0)
     return [
-      `${prefix} may have no worker, but ${addressList(silent)} did not respond`,
+      `${prefix} has no known worker, and ${addressList(silent)} did not respond`,
       "try again, and if a node stays silent, check that it runs",
     ];
   return [

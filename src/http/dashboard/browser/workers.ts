@@ -40,7 +40,8 @@ function noWorkerConcern({ prefix }: PrefixWorkers): Concern {
 }
 
 function unknownWorkersConcern({ prefix }: PrefixWorkers): Concern {
-  const text = "A node did not respond, and the others have none. Check that node and the service.";
+  const text =
+    "A node did not respond, and the others have no worker for it. Check that node and the service.";
   return { name: prefix, state: badState("no known worker"), text };
 }
 

@@ -135,7 +135,7 @@ test("a prefix that a sidecar still serves gets no warning, and is unknown while
   await startWorker(sidecar.url, "orders/");
   const shared = await serve(folder, ["--workers"]);
   await untilSettled(sidecar.url, shared.url);
-  const unknown = `orders/ may have no worker, but ${sidecar.peer} did not respond`;
+  const unknown = `orders/ has no known worker, and ${sidecar.peer} did not respond`;
   // On a busy machine the node may be silent for a report.
   const known = (report: () => Promise<string>) =>
     until("the sidecar's node responds", async () => {

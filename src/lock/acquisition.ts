@@ -135,7 +135,7 @@ export class Acquisition {
     const { client, name, contender } = this.options;
     if (this.#asked === 0) return;
     const leave = () => client.leave(name, contender, token);
-    void (after === null ? leave() : after.then(leave));
+    void (after === null ? leave() : client.notices.add(after.then(leave)));
   }
 
   /** Asks the leader for the position now, then at the refresh interval. */

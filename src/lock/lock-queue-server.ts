@@ -160,7 +160,7 @@ export class LockQueueServer {
   }
 }
 
-/** Throws `too_large` if a message has too many locks. */
+/** Throws `invalid_argument` if a message has too many locks. */
 export function checkLockCount({ length }: readonly unknown[]): void {
   if (length <= MAX_LOCKS) return;
   throw new HedgerowError(
@@ -208,7 +208,7 @@ export class LockQueue {
   readonly #entries: QueueEntry[] = [];
   readonly #reservations = new Map<string, QueueEntry>();
 
-  /** `total` counts the waiters of all queues. */
+  /** `total` counts the waiters and reservations of all queues. */
   constructor(
     private readonly name: string,
     private readonly access: LeaderAccess,
@@ -275,7 +275,7 @@ export class LockQueue {
     this.#remove(entry);
   }
 
-  /** Removes a waiter. Keeps reservations, since a holder reports one as a waiter that has left. */
+  /** Removes a waiter. Keeps reservations: a holder cannot notify a reservation, and reports it as a waiter that has left. */
   leave(contender: string): void {
     this.#remove(this.#waiterOf(contender));
   }
@@ -324,7 +324,7 @@ export class LockQueue {
     this.total.waiting++;
   }
 
-  /** If the entry was notified that the lock is free, the next waiter is notified at once. */
+  /** Removes an entry. If it was notified that the lock is free, the next waiter is notified at once. */
   #remove(entry: QueueEntry | undefined): void {
     if (entry !== undefined) {
       this.#entries.splice(this.#entries.indexOf(entry), 1);

@@ -66,7 +66,7 @@ const RELEASE_AT_STOP_MS = 2_000;
 const NOTIFY_AT_STOP_MS = 300;
 /** Limits of concurrent releases. No release is rejected: there are no more of them than held locks. */
 const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 128, waiting: Infinity };
-/** Limits of callers that enter a queue at once. A first waiter may need several calls to the store, which block the event loop. */
+/** Limits of concurrent first reads of a lock that no waiter delays. Each may need several calls to the store, which block the event loop. */
 const FIRST_READ_BOUNDS = { ...CALL_BOUNDS, running: 16 };
 
 /**
@@ -272,7 +272,7 @@ export class Locks {
     using waiter = this.#waiters.enter(name, since);
     try {
       if (waiter.turn !== null) {
-        // A first call has no reservation, and saves this message. Clients send the second after a second or later.
+        // Only a later call has a reservation. Each earlier call of a client has waited at least 1 s.
         if (waitId !== undefined && waitedMs >= RESERVATION_MS)
           this.#client.endReservation(name, waitId);
         await operation.race(waiter.turn.promise);

@@ -34,6 +34,31 @@ function commit(state: SemaphoreState, now = 0) {
   };
 }
 
+describe("reserve", () => {
+  test("a request that is withdrawn just after its grant keeps its position for the next call", () => {
+    const state = stateWith(null);
+    state.apply(waiter("a", { since: 1 }));
+    state.apply(waiter("b", { since: 2 }));
+    expect(commit(state).acquired).toEqual(["a"]);
+    state.reserve(permit("a"), "next");
+    state.leave(permit("a"));
+    expect(commit(state)).toMatchObject({ released: ["a"], acquired: [] });
+    expect(state.waiters(9).map(({ permit }) => permit.owner)).toEqual(["a", "b"]);
+    expect(state.apply(waiter("a2", { since: 9, waitId: "next" }))).toEqual("due");
+    expect(commit(state).acquired).toEqual(["a2"]);
+  });
+
+  test("a reservation holds back only one permit", () => {
+    const state = stateWith(2, "x", "y");
+    for (const [since, owner] of ["a", "b", "c"].entries())
+      state.apply(waiter(owner, { since, limit: 2 }));
+    state.reserve(permit("a"), "next");
+    for (const owner of ["a", "x", "y"]) state.leave(permit(owner));
+    expect(commit(state).acquired).toEqual(["b"]);
+    expect(state.plan()).toBeNull();
+  });
+});
+
 describe("apply", () => {
   test("a free permit is due, and granted by the next change", () => {
     const state = stateWith(null);

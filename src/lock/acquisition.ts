@@ -34,6 +34,8 @@ export class Acquisition {
   failure: HedgerowError | null = null;
   /** Whether an attempt has ended without the lock. */
   hasMissed = false;
+  /** Whether the leader has reported waiters ahead. */
+  isBehindOthers = false;
   readonly #lease: Lease;
   readonly #result = Promise.withResolvers<HeldLock>();
   readonly held = this.#result.promise;
@@ -149,6 +151,7 @@ export class Acquisition {
     // The first waiter needs no leader.
     const ahead = response?.reply.ahead ?? 0;
     const leader = response?.token ?? this.#leader;
+    this.isBehindOthers = ahead > 0;
     this.#lease.takeoverDelayMs = ahead * HANDOVER_MS;
     // The release may have happened between two leaders.
     if (leader !== this.#leader && ahead === 0) this.#lease.checkNow();

@@ -311,8 +311,13 @@ export class Locks {
   }
 
   /** Adds to a timeout why the lock was not acquired. */
-  #waitError(error: unknown, name: string, { failure, hasMissed }: Acquisition): unknown {
-    const other = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
+  #waitError(
+    error: unknown,
+    name: string,
+    { failure, hasMissed, isBehindOthers }: Acquisition,
+  ): unknown {
+    const reason = hasMissed ? "another caller holds the lock" : NO_RESPONSE;
+    const other = isBehindOthers && !hasMissed ? "other callers wait for the lock" : reason;
     const holder = this.#held.has(name) ? "this node holds the lock: release it first" : other;
     return explainIfTimeout(error, failure?.message ?? holder, failure ?? error);
   }

@@ -229,6 +229,16 @@ test("a reservation that is sent twice ends with its call", () => {
   expect(story.outcome(KINDS.lock(nodes[1], call, false)).tookMs).toBeLessThan(50);
 });
 
+test("a wait that ends behind a reservation does not blame the database", () => {
+  const call = (waitId: string, waitMs: number) =>
+    story.outcome(
+      KINDS.lock(nodes[1], { waitId, waitMs, waitedMs: 0, nextWaitId: `${waitId}+` }, false),
+    );
+  call("holder", 0);
+  call("A", 300);
+  expect(call("B", 300).error?.message).toContain("other callers wait for the lock");
+});
+
 test("locks with waiters ahead do not delay a node's other waiters", () => {
   const names = Array.from({ length: 200 }, (_, i) => `job-${i}`);
   const [leader, second, third] = nodes;

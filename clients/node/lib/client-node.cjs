@@ -6639,12 +6639,23 @@ function idleError(url, idleMs) {
 }
 
 // src/client/transport/sharing/call-kinds.ts
+var import_wkt7 = require("@bufbuild/protobuf/wkt");
 var METHODS = HedgerowService.method;
 var BATCH_METHODS = [
   METHODS.batchReads,
   METHODS.batchWrites,
   METHODS.batchClaims
 ];
+function acquisitionAfter(request, elapsedMs) {
+  const { wait, waited } = request;
+  if (wait === undefined || waited === undefined)
+    return request;
+  return {
+    ...request,
+    wait: import_wkt7.durationFromMs(Math.max(1, import_wkt7.durationMs(wait) - elapsedMs)),
+    waited: import_wkt7.durationFromMs(import_wkt7.durationMs(waited) + elapsedMs)
+  };
+}
 function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
   switch (method) {
     case METHODS.get: {
@@ -7537,7 +7548,6 @@ function duplicatedAttempt(clock, attempt, duplication) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
-var import_wkt7 = require("@bufbuild/protobuf/wkt");
 var import_connect7 = require("@connectrpc/connect");
 class NotSent {
   reason;
@@ -7616,10 +7626,7 @@ class SharedAttempt {
     if (elapsedMs < 1)
       return request;
     const codec = codecOf(method).request;
-    const message = codec.parse(request);
-    message.wait = import_wkt7.durationFromMs(Math.max(1, import_wkt7.durationMs(message.wait) - elapsedMs));
-    message.waited = import_wkt7.durationFromMs(import_wkt7.durationMs(message.waited) + elapsedMs);
-    return codec.serialize(message);
+    return codec.serialize(acquisitionAfter(codec.parse(request), elapsedMs));
   }
   #respond(bytes, header) {
     let message;
@@ -8356,7 +8363,8 @@ class Calls {
   }
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
-    const senderWithin = (within) => (url, timeoutMs) => this.#attempt(url, method, request, timeoutMs, options, within);
+    const requestNow = () => options.acquisition?.mayWait === true ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs())) : request;
+    const senderWithin = (within) => (url, timeoutMs) => this.#attempt(url, method, requestNow(), timeoutMs, options, within);
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;

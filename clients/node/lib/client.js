@@ -6338,12 +6338,23 @@ function idleError(url, idleMs) {
 }
 
 // src/client/transport/sharing/call-kinds.ts
+import { durationFromMs as durationFromMs3, durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 var METHODS = HedgerowService.method;
 var BATCH_METHODS = [
   METHODS.batchReads,
   METHODS.batchWrites,
   METHODS.batchClaims
 ];
+function acquisitionAfter(request, elapsedMs) {
+  const { wait, waited } = request;
+  if (wait === undefined || waited === undefined)
+    return request;
+  return {
+    ...request,
+    wait: durationFromMs3(Math.max(1, durationMs4(wait) - elapsedMs)),
+    waited: durationFromMs3(durationMs4(waited) + elapsedMs)
+  };
+}
 function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
   switch (method) {
     case METHODS.get: {
@@ -7236,7 +7247,6 @@ function duplicatedAttempt(clock, attempt, duplication) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
-import { durationFromMs as durationFromMs3, durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 import { ConnectError as ConnectError5 } from "@connectrpc/connect";
 class NotSent {
   reason;
@@ -7315,10 +7325,7 @@ class SharedAttempt {
     if (elapsedMs < 1)
       return request;
     const codec = codecOf(method).request;
-    const message = codec.parse(request);
-    message.wait = durationFromMs3(Math.max(1, durationMs4(message.wait) - elapsedMs));
-    message.waited = durationFromMs3(durationMs4(message.waited) + elapsedMs);
-    return codec.serialize(message);
+    return codec.serialize(acquisitionAfter(codec.parse(request), elapsedMs));
   }
   #respond(bytes, header) {
     let message;
@@ -8057,7 +8064,8 @@ class Calls {
   }
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
-    const senderWithin = (within) => (url, timeoutMs) => this.#attempt(url, method, request, timeoutMs, options, within);
+    const requestNow = () => options.acquisition?.mayWait === true ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs())) : request;
+    const senderWithin = (within) => (url, timeoutMs) => this.#attempt(url, method, requestNow(), timeoutMs, options, within);
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;

@@ -51,6 +51,7 @@ import {
   mayRepeat,
   slowAttemptRuleOf,
 } from "./retry-rules.ts";
+import { acquisitionAfter, type BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { type EncodedCall, sendBatchOfOne } from "./sharing/batch-of-one.ts";
 import type { BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { NotSent } from "./sharing/shared-attempt.ts";
@@ -310,12 +311,16 @@ export class Calls {
   async #send<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,
-    options: CallOptions,
+    options: BatchableCallOptions,
     operation: Operation,
   ): Promise<MessageShape<O>> {
     const idempotency = idempotencyOf(method, request);
+    const requestNow = () =>
+      options.acquisition?.mayWait === true
+        ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs()))
+        : request;
     const senderWithin = (within: Operation) => (url: string, timeoutMs: number) =>
-      this.#attempt(url, method, request, timeoutMs, options, within);
+      this.#attempt(url, method, requestNow(), timeoutMs, options, within);
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;

@@ -158,6 +158,22 @@ function acquiring({
       ],
     },
     {
+      name: `if its node stops, the wait for a ${kind} keeps its position at the next address`,
+      client: { addresses: 2 },
+      steps: [
+        { call: kind, name },
+        { request: acquire, to: "a", as: "wait", respond: "nothing" },
+        { passMs: 5_000 },
+        { respondTo: "wait", respond: { error: "stopped" } },
+        {
+          request: acquire,
+          to: "b",
+          with: { waited: { min: "5s", max: "6s" } },
+          respond: "nothing",
+        },
+      ],
+    },
+    {
       name: `if a node dies late in the first wait for a ${kind}, the next address still gets a request`,
       client: { addresses: 2, timeoutMs: 5_000 },
       steps: [

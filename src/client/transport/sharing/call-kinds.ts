@@ -1,4 +1,5 @@
 import type { DescMethod, DescMethodServerStreaming, Message } from "@bufbuild/protobuf";
+import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
 import { type GetRequest, HedgerowService } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 
@@ -23,6 +24,20 @@ export interface BatchableAcquisition {
   readonly canceled: AbortSignal;
   /** Called with a grant that arrives in a batch after the call's signal has ended the call. */
   onLateGrant(response: Message): void;
+}
+
+/** Copies the request of a waiting acquisition that is sent late. It keeps its position in the queue, and the end of its wait. */
+export function acquisitionAfter<Request extends Message>(
+  request: Request,
+  elapsedMs: number,
+): Request {
+  const { wait, waited } = request as Request & { wait?: Duration; waited?: Duration };
+  if (wait === undefined || waited === undefined) return request; // a call of Status may come first
+  return {
+    ...request,
+    wait: durationFromMs(Math.max(1, durationMs(wait) - elapsedMs)),
+    waited: durationFromMs(durationMs(waited) + elapsedMs),
+  };
 }
 
 export interface BatchableCallOptions extends CallOptions {

@@ -1,5 +1,4 @@
 import type { DescMethodUnary, Message } from "@bufbuild/protobuf";
-import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { type Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
 import {
@@ -16,7 +15,7 @@ import {
   plainCall,
 } from "../connection.ts";
 import { headersWith } from "../http-client.ts";
-import type { BatchableAcquisition } from "./call-kinds.ts";
+import { acquisitionAfter, type BatchableAcquisition } from "./call-kinds.ts";
 
 /** Thrown for an attempt that ended while no node had it. */
 export class NotSent {
@@ -115,17 +114,14 @@ export class SharedAttempt {
     this.#response.reject(this.options.attempt.ended ?? error);
   }
 
-  /** The encoded request. An acquisition keeps its position in the leader's queue, and the end of its wait. */
+  /** The encoded request, as of now. */
   #requestNow(): Uint8Array {
     const { method, request, attempt, acquisition } = this.options;
     if (!acquisition?.mayWait) return request;
     const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
     if (elapsedMs < 1) return request;
     const codec = codecOf(method).request;
-    const message = codec.parse(request) as Message & { wait: Duration; waited: Duration };
-    message.wait = durationFromMs(Math.max(1, durationMs(message.wait) - elapsedMs));
-    message.waited = durationFromMs(durationMs(message.waited) + elapsedMs);
-    return codec.serialize(message);
+    return codec.serialize(acquisitionAfter(codec.parse(request), elapsedMs));
   }
 
   #respond(bytes: Uint8Array, header: Headers): void {

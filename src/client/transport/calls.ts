@@ -53,7 +53,6 @@ import {
 } from "./retry-rules.ts";
 import { acquisitionAfter, type BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { type EncodedCall, sendBatchOfOne } from "./sharing/batch-of-one.ts";
-import type { BatchableCallOptions } from "./sharing/call-kinds.ts";
 import { NotSent } from "./sharing/shared-attempt.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
 import { WatchOpener } from "./watch-opener.ts";

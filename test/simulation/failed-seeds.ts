@@ -19,7 +19,7 @@ export const FAILED_SEEDS = {
   scheduleRepetitions: [1640710143],
   schedules: [310148378],
   spill: [],
-  ledgerOperators: [],
+  ledgerOperators: [809110924],
   ledgers: [],
   states: [1453970575, 1453970613],
   troubledAlarms: [],

@@ -20,6 +20,8 @@ const PAUSE_MS = 80;
 const LAST_ALARM_MS = { delay: 500, fired: 2_000 } as const;
 /** Milliseconds that the handler of an operator's alarm takes, and the time for the last attempts of those alarms. */
 const OPERATED_MS = { handler: 200, last: 8_000 } as const;
+/** Milliseconds ahead that only a jumped clock explains. No pause between attempts is that long. */
+const JUMPED_MS = 1_800_000;
 
 export interface LedgerRun {
   readonly seed: number;
@@ -191,11 +193,14 @@ class LedgerStory extends Story {
     return this.#alarmsOf(key).map(({ name }) => name);
   }
 
-  /** The names of the key's alarms whose first attempt is not yet due. */
+  /**
+   * The names of the key's alarms whose first attempt is not yet due. That includes an alarm whose only attempt began on a
+   * clock that had jumped an hour ahead: it waits for its time again, and a retry of all alarms skips it.
+   */
   namesAhead(key: string): string[] {
     const now = this.#node.machine.wallMicros() / 1e3;
     const ahead = this.#alarmsOf(key).filter(
-      ({ at, attempts }) => attempts === 0 && (at ?? 0) > now,
+      ({ at, attempts }) => attempts <= 1 && (at ?? 0) > now + attempts * JUMPED_MS,
     );
     return ahead.map(({ name }) => name);
   }

@@ -28,7 +28,7 @@ export const FAILED_SEEDS = {
   topics: [],
   workerLedgers: [],
   workerRollouts: [87],
-  workerSteps: [1640710248],
+  workerSteps: [1640710248, 809111052],
   workerTroubles: [],
 } satisfies Record<string, number[]>;
 

@@ -6,8 +6,12 @@ import type { WorkerFleet } from "./worker-fleet.ts";
 export type NodeFault = (cluster: SimulatedCluster, victim: SimulatedNode) => () => void;
 
 function restartAfterEnd(cluster: SimulatedCluster, node: SimulatedNode): void {
-  if (!node.machine.alive) cluster.restart(node);
-  else node.machine.onKilled.add(() => cluster.scheduler.after(0, () => cluster.restart(node)));
+  // After the faults the cluster restarts a stopped node by itself. A second restart would leave two processes at its address.
+  const restart = () => {
+    if (!node.machine.alive) cluster.restart(node);
+  };
+  if (node.machine.alive) node.machine.onKilled.add(() => cluster.scheduler.after(0, restart));
+  else restart();
 }
 
 function partition(isOneWay: boolean): NodeFault {

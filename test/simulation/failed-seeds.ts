@@ -7,7 +7,7 @@ export const FAILED_SEEDS = {
   bursts: [],
   cluster: [354869070, 354869098, 354869109],
   erasedActors: [],
-  erasure: [318885411],
+  erasure: [318885411, 809110910],
   feeds: [310148369, 318885433],
   lateRequests: [],
   moves: [],

@@ -51,7 +51,11 @@ export class Operator {
     const { story } = this;
     for (const deadline = story.now + MAX_COMMAND_MS; ; story.pass(RERUN_MS)) {
       const node = this.#prng.pick(story.cluster.nodes);
-      if (!isUp(node) || !node.core.running) continue;
+      if (!isUp(node) || !node.core.running) {
+        if (story.now > deadline) throw new Error(`${node.address} still does not run`);
+        this.#restartIfAllFailed();
+        continue;
+      }
       const client = this.#clientOf({ ...node });
       using _ = spyOn(clients, "withBulkClient").mockImplementation((_, __, use) =>
         use(client, client),
@@ -69,6 +73,13 @@ export class Operator {
       if (error.code === "internal" || story.now > deadline) throw error;
       this.failedRuns++;
     }
+  }
+
+  /** A start during an outage of the database ends the process. The simulation restarts it only after the faults. */
+  #restartIfAllFailed(): void {
+    const { cluster } = this.story;
+    if (cluster.nodes.some(({ startError }) => startError === null)) return;
+    for (const node of cluster.nodes) cluster.restart(node);
   }
 
   /** The calls of both commands. Unlike the real client it retries nothing, so each fault interrupts the command. */

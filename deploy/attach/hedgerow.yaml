@@ -1,4 +1,4 @@
-# replace hedgerow:0.11.0 in this manifest by your registry's image, or give --image IMAGE
+# replace hedgerow:0.12.0 in this manifest by your registry's image, or give --image IMAGE
 # replace my-service:1.0.0 in this manifest, or give --service-image IMAGE
 apiVersion: v1
 kind: ServiceAccount
@@ -72,7 +72,7 @@ spec:
               app.kubernetes.io/instance: hedgerow
       initContainers:
         - name: hedgerow
-          image: "hedgerow:0.11.0"
+          image: "hedgerow:0.12.0"
           args: ["serve", "--peer-addr", "$(POD_IP):8080", "--http-addr", ":9090", "--attach"]
           env:
             - name: POD_IP

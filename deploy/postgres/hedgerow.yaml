@@ -1,4 +1,4 @@
-# replace hedgerow:0.11.0 in this manifest by your registry's image, or give --image IMAGE
+# replace hedgerow:0.12.0 in this manifest by your registry's image, or give --image IMAGE
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -70,7 +70,7 @@ spec:
               app.kubernetes.io/instance: hedgerow
       containers:
         - name: hedgerow
-          image: "hedgerow:0.11.0"
+          image: "hedgerow:0.12.0"
           args: ["serve", "--peer-addr", "$(POD_IP):8080", "--http-addr", ":9090"]
           env:
             - name: POD_IP

@@ -1,5 +1,5 @@
 # replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D, or for PostgreSQL --store-secret NAME
-# replace hedgerow:0.11.0 in this manifest by your registry's image, or give --image IMAGE
+# replace hedgerow:0.12.0 in this manifest by your registry's image, or give --image IMAGE
 # replace my-service:1.0.0 in this manifest, or give --service-image IMAGE
 apiVersion: v1
 kind: ServiceAccount
@@ -74,7 +74,7 @@ spec:
               app.kubernetes.io/instance: hedgerow
       containers:
         - name: hedgerow
-          image: "hedgerow:0.11.0"
+          image: "hedgerow:0.12.0"
           args: ["serve", "--peer-addr", "$(POD_IP):8080", "--http-addr", ":9090"]
           env:
             - name: POD_IP

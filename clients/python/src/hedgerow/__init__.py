@@ -158,7 +158,7 @@ else:
         return [*__all__, "__version__"]
 
 
-__version__ = "0.11.0"
+__version__ = "0.12.0"
 
 __all__ = [
     "ActorHandle",

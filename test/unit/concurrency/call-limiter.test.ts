@@ -141,8 +141,12 @@ test("work that throws synchronously fails its own call, and the next one runs",
 function realLimiter() {
   const { clock } = systemRuntime();
   let turns = 0;
-  const counting = setInterval(() => turns++, 0);
-  atEnd(() => clearInterval(counting));
+  // A timer fires at most once a millisecond, so it would miss turns.
+  let counting = setImmediate(function count() {
+    turns++;
+    counting = setImmediate(count);
+  });
+  atEnd(() => clearImmediate(counting));
   const limiter = new CallLimiter(clock, new AbortController().signal);
   return { clock, limiter, turns: () => turns };
 }

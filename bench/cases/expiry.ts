@@ -1,5 +1,5 @@
 // Many keys expire at one moment, while callers put other keys. Each expiry writes a tombstone, and a row that hides the key's
-// history. These inserts take a share of each commit, for which the other puts wait. `--with 30618175` adds that
+// history. These inserts take a share of each commit, for which the other puts wait. `--with 18001a7e6` adds that
 // release's nodes, from its source.
 import { join } from "node:path";
 import type { HedgerowNode } from "../../src/index.ts";

@@ -1,4 +1,4 @@
-// Measures how late jobs begin when many schedules are due at the same time. `--with 30618175` adds that release's library,
+// Measures how late jobs begin when many schedules are due at the same time. `--with 18001a7e6` adds that release's library,
 // built from git.
 import { join } from "node:path";
 import { LAST_RELEASE, type Release } from "../../test/kit/released.ts";

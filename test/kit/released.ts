@@ -91,12 +91,19 @@ export const RELEASE_0BEBC475 = new Release("0bebc475");
 export const RELEASE_FAB46E51 = new Release("fab46e51");
 /** Version 0.10.0. The first one with queued calls, renewals in groups, and the adapters for Socket.IO and Channels. */
 export const RELEASE_30618175 = new Release("30618175");
-export const LAST_RELEASE = RELEASE_30618175;
+/** Version 0.11.0. The first one with workers, resting queued calls, and the app for Django. */
+export const RELEASE_18001A7E6 = new Release("18001a7e6");
+export const LAST_RELEASE = RELEASE_18001A7E6;
 export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9];
 export const RELEASES_WITHOUT_BATCHES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A];
 export const RELEASES_WITHOUT_STATES = [...RELEASES_WITHOUT_BATCHES, RELEASE_91C23CB3];
 export const RELEASES_WITHOUT_STATE_VERSIONS = [...RELEASES_WITHOUT_STATES, RELEASE_DD91C41B];
-export const RELEASES_WITH_NAMED_ALARMS = [RELEASE_0BEBC475, RELEASE_FAB46E51, RELEASE_30618175];
+export const RELEASES_WITH_NAMED_ALARMS = [
+  RELEASE_0BEBC475,
+  RELEASE_FAB46E51,
+  RELEASE_30618175,
+  RELEASE_18001A7E6,
+];
 export const RELEASES_WITH_BATCHES = [
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,

@@ -5,7 +5,7 @@
 // - Redis has no persistence, and go-redis calls it with pipelines of large commands: bulk-on-go/redis.go has their sizes.
 // - The CPU time of a write includes the deletion of its records.
 // - `through another node` calls a node that forwards to the store's node, over mutual TLS.
-// - `--with 30618175` adds that release's nodes, clients and library, built from git.
+// - `--with 18001a7e6` adds that release's nodes, clients and library, built from git.
 import type { BulkJob } from "../../contenders/bulk-work.ts";
 import { newFile } from "../../contenders/node.ts";
 import type { Benchmark, Case, Contender } from "../../harness/harness.ts";

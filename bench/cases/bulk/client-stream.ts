@@ -1,6 +1,6 @@
 // A sender calls one node, and a handler in the same language is attached to another, which leads. So each message takes
 // three hops. The handler touches each message, and replies with a tally, which the sender checks. A pass is one stream from
-// its opening to its end. The servers' CPU time is that of both nodes and the handler. `--with 30618175` adds that release's
+// its opening to its end. The servers' CPU time is that of both nodes and the handler. `--with 18001a7e6` adds that release's
 // nodes and clients, built from git.
 import type { Subprocess } from "bun";
 import type { BulkJob } from "../../contenders/bulk-work.ts";

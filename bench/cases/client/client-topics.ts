@@ -11,7 +11,7 @@
 // - `16 nodes` has 64 publishers, and a subscriber at each server. On separate machines the busiest server would set the limit.
 // - `frozen pod` publishes 32 KiB each 5 ms, while a third node and a subscribing process have SIGSTOP. In its baseline they
 //   run.
-// - `--with 30618175` adds the nodes and the client of 0.10.0 to the cases with three nodes and no fault.
+// - `--with 18001a7e6` adds the nodes and the client of 0.11.0 to the cases with three nodes and no fault.
 import { join } from "node:path";
 import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import type { StartStore } from "./client-cluster.ts";

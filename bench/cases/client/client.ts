@@ -19,12 +19,12 @@
 // batches. Python's threads switch about three times a call. Python has no peer from etcd, and measures `watch` and `hand-over`
 // only with asyncio.
 //
-// `--with 30618175` or an older release adds that release's nodes and client, built from git. `--with generated` adds the generated
+// `--with 18001a7e6` or an older release adds that release's nodes and client, built from git. `--with generated` adds the generated
 // client, which sends no id and no timeout. With `--keep-servers` each version has one cluster for all cases of throughput, and
 // each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
 import {
-  RELEASE_30618175,
+  LAST_RELEASE,
   RELEASE_32E72245,
   RELEASE_91C23CB3,
   RELEASE_DD91C41B,
@@ -304,7 +304,7 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
     judge: (results) => [
       ...meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
       ...meanAtLeastOf(results, OURS, 0.97, RELEASE_32E72245.name),
-      ...meanAtLeastOf(results, OURS, 0.95, RELEASE_30618175.name),
+      ...meanAtLeastOf(results, OURS, 0.95, LAST_RELEASE.name),
     ],
     overview(results) {
       const figures = figuresOf(results);

@@ -8,7 +8,7 @@
 //
 // No server syncs its disk, so etcd's writes pay nothing in place of C. The callers are in Go, unless a case names a language.
 // A load has 64 callers in one client. Random puts come from 16 callers, whose pauses have a mean of 40 ms.
-// `--with 32e72245` adds that release's client to them, and `--with 30618175` that release's nodes to the round trips and to the gets without delays.
+// `--with 32e72245` adds that release's client to them, and `--with 18001a7e6` that release's nodes to the round trips and to the gets without delays.
 //
 // Needs root, since each cluster has its own network namespace. There nftables redirects the members' connections.
 import type { Benchmark } from "../../harness/harness.ts";

@@ -8,7 +8,7 @@
 // - Trimming begins a minute after the writes. `--case "500 keys" --rounds 1 --seconds 120` includes its cost.
 // - "neither feature" also runs the nodes and the Python client of 0.7.0. The ids of "a call with an id" are all new, and none
 //   expires during a run, so its figure lacks the cost of the expiry.
-// - `--with 30618175` adds that release's nodes and Python client to the steps and alarms.
+// - `--with 18001a7e6` adds that release's nodes and Python client to the steps and alarms.
 // - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

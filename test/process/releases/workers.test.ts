@@ -1,12 +1,11 @@
-// The attached processes of older releases, at a node of today with --workers.
+// The attached processes of the last release, at a node of today with --workers.
 import { describe, expect, test } from "bun:test";
 import { connect, textOf } from "../../../src/client/node.ts";
 import { Driver } from "../../interop/client-trial/driver.ts";
 import { BRIEF_PREFIXES, PREFIX } from "../../interop/state-trial/drivers.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { LONG } from "../../kit/long.ts";
-import { LAST_RELEASE, type Release, RELEASE_FAB46E51 } from "../../kit/released.ts";
+import { LAST_RELEASE, type Release } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { releasedDrivers } from "./drivers.ts";
@@ -38,19 +37,15 @@ async function expectRefusal(service: Service, text: string): Promise<void> {
   expect(service.report).toContain(text);
 }
 
-describe.each(LONG ? [RELEASE_FAB46E51, LAST_RELEASE] : [LAST_RELEASE])("$name", (release) => {
+describe.each([LAST_RELEASE])("$name", (release) => {
   test(
-    "Node and Python run calls and alarms as workers, and Go is told to update",
+    "each client runs calls and alarms as a worker",
     async () => {
       const { node, starters } = await setUp(release, "state-trial");
       await using cluster = connect(node.url, { timeoutMs: 60_000 });
       const order = { id: "m", verb: "set", delayMs: 0, waitMs: 0, next: "write", nextWaitMs: 0 };
       for (const start of starters) {
         const service = start();
-        if (service.name === "Go") {
-          await expectRefusal(service, "update it to 0.11.0");
-          continue;
-        }
         await until(`${service.name} has attached`, () => service.events.length > 0);
         const key = PREFIX + service.name;
         const reply = await cluster.sendToOwner(key, JSON.stringify(order));

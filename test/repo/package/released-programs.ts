@@ -10,6 +10,7 @@ import {
   RELEASE_DD91C41B,
   RELEASE_FAB46E51,
   RELEASE_30618175,
+  RELEASE_18001A7E6,
   type Release,
 } from "../../kit/released.ts";
 
@@ -70,6 +71,7 @@ export function releasedPrograms(): Record<string, string> {
     ...programsOf(RELEASE_0BEBC475, 15),
     ...programsOf(RELEASE_FAB46E51, 19),
     ...programsOf(RELEASE_30618175, 20),
+    ...programsOf(RELEASE_18001A7E6, 20),
     "vitest.d.ts": 'declare module "vitest" { export * from "bun:test"; }',
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
     ...substitutionOf(RELEASE_104A0BD9, "errors.d.ts", {
@@ -88,6 +90,7 @@ export function releasedPrograms(): Record<string, string> {
     ...packageSubstitutionOf(RELEASE_0BEBC475),
     ...packageSubstitutionOf(RELEASE_FAB46E51),
     ...packageSubstitutionOf(RELEASE_30618175),
+    ...packageSubstitutionOf(RELEASE_18001A7E6),
   };
 }
 

@@ -15,6 +15,7 @@ import {
   RELEASE_DD91C41B,
   RELEASE_FAB46E51,
   RELEASE_30618175,
+  RELEASE_18001A7E6,
   RELEASES_TO_RUN,
   type Release,
 } from "../../kit/released.ts";
@@ -35,6 +36,7 @@ const TOURS: readonly (readonly [release: Release, page: string, line: string])[
   [RELEASE_0BEBC475, "examples/library/tour.ts", "one of three permits: exports"],
   [RELEASE_FAB46E51, "examples/library/tour.ts", "one of three permits: exports"],
   [RELEASE_30618175, "examples/library/tour.ts", "one of three permits: exports"],
+  [RELEASE_18001A7E6, "examples/library/tour.ts", "one of three permits: exports"],
 ];
 
 /** Output of a program or of a page's first example, with ADDRESS and TIME instead of addresses and times. */

@@ -49,11 +49,15 @@ export const SERVE_FLAGS = {
     },
     clientTokenFile: {
       ...values.optionalPath,
-      help: 'file of the secret tokens that clients must send, one per line: "rw TOKEN" may read and write, "ro TOKEN" may only read, and "scope NAME TOKEN rw:PREFIX/*" may use only the names with that prefix; reloaded when the file changes; without this flag or --client-tokens, clients need no token',
+      help: 'file of the secret tokens that clients must send, one per line: "rw TOKEN" may read and write, "ro TOKEN" may only read, and "scope NAME TOKEN rw:PREFIX/*" may use only the names with that prefix; reloaded when the file changes; a listener that other machines can reach needs this flag, --client-tokens or --open',
     },
     clientTokens: {
       ...values.optionalSecret("ENTRY,..."),
       help: 'the tokens themselves, in place of --client-token-file, as in "rw TOKEN,ro TOKEN"; set the environment variable, since other users of the machine can see arguments',
+    },
+    open: {
+      ...values.SWITCH,
+      help: "let anyone who reaches --http-addr or --grpc-addr read and write, without a token",
     },
     clientTlsCert: {
       ...values.optionalPath,
@@ -126,7 +130,7 @@ export const SERVE_FLAGS = {
     },
     callbackKeyFile: {
       ...values.optionalPath,
-      help: "file of secrets, one per line, with each of which the node signs its requests to the --on-... URLs; reloaded when the file changes; without this flag or --callback-keys, requests are not signed",
+      help: "file of secrets, one per line, with each of which the node signs its requests to the --on-... URLs; reloaded when the file changes; a URL of another host needs this flag or --callback-keys",
     },
     callbackKeys: {
       ...values.optionalSecret("LINES"),

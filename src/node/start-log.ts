@@ -1,3 +1,4 @@
+import { usageError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import { environmentVariable } from "../runtime/system.ts";
 import { findAdapter, SHARED_FORMS, shownStore } from "../store/open.ts";
@@ -6,7 +7,7 @@ const OUTER_QUOTE = /^["'`‘’“”]|["'`‘’“”]$/;
 
 interface StartSettings {
   readonly store: string;
-  /** Whether the user named no store. */
+  /** Whether the user named no store, and the node is not on a test's network. */
   readonly isDefaultStore: boolean;
   readonly lockName: string;
   readonly label?: string | null | undefined;
@@ -17,7 +18,8 @@ interface StartSettings {
  * Returns the logger of a node, whose first line names the store. The line is written with the next one, so a start that
  * is refused at once prints only its error.
  *
- * Also warns of valid settings that put a node into another cluster than the user probably meant.
+ * Also warns of valid settings that put a node into another cluster than the user probably meant. Throws
+ * `invalid_argument` for the default store in Kubernetes, where each pod would grant the same locks.
  */
 export function startLog(settings: StartSettings, given: Logger): Logger {
   const store = (findAdapter(settings.store)?.absolute ?? shownStore)(settings.store);
@@ -26,7 +28,7 @@ export function startLog(settings: StartSettings, given: Logger): Logger {
 
   if (settings.isDefaultStore && environmentVariable("KUBERNETES_SERVICE_HOST") !== null) {
     const fix = `set the store to ${SHARED_FORMS}, or to sqlite:PATH for a single pod`;
-    warn(`no store is given, so each pod is its own cluster on ${store}: ${fix}`);
+    throw usageError(`no store is given, so each pod would be its own cluster: ${fix}`);
   }
   const { lockName, label, name } = settings;
   const split = "so nodes without them are another cluster: keep them on all nodes, or on none";

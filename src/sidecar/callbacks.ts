@@ -58,12 +58,17 @@ export interface Callbacks {
   close(): void;
 }
 
-/** Throws `invalid_argument` for an invalid key file, and for more requests than the process can make. */
+/** Throws `invalid_argument` for an invalid key file, for another host without a key, and for more requests than the process can make. */
 export async function openCallbacks(options: CallbacksOptions): Promise<Callbacks> {
   const { onSend, onBroadcast, onKey, logger } = options;
   const { runtime, nodeHeaders, graceMs, maxReplyBytes } = options;
   const concurrency = concurrencyOf(options);
   const keys = await openKeys(options);
+  const remote = [onSend, onBroadcast, onKey].find((url) => url !== null && !isLoopbackUrl(url));
+  if (keys === null && remote) {
+    const fix = `give ${KEY_FLAG} or HEDGEROW_CALLBACK_KEYS to sign them`;
+    throw usageError(`the service at ${remote.host} could not know who sends it messages: ${fix}`);
+  }
   const callbacks: Callback[] = [];
   const callbackOf = (kind: CallbackOptions["kind"], url: URL) => {
     const callback = new Callback({
@@ -81,11 +86,6 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
     callbacks.push(callback);
     return callback;
   };
-  const away = [onSend, onBroadcast, onKey].find((url) => url !== null && !isLoopbackUrl(url));
-  if (keys === null && away) {
-    const fix = `give ${KEY_FLAG} to sign them`;
-    logger.warn(`the service at ${away.host} cannot know who sends it messages: ${fix}`);
-  }
   const keyCallback = onKey === null ? undefined : callbackOf("key", onKey);
   const { alarmTimeoutMs = DEFAULT_ALARM_TIMEOUT_MS, alarmLimits, stateVersions } = options;
   return {

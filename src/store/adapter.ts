@@ -16,6 +16,8 @@ export interface OpenOptions extends TableNames {
   readonly logger?: Logger | undefined;
   /** Maximum milliseconds that other processes may keep a SQLite file locked. Default 10,000. */
   readonly lockedMs?: number | undefined;
+  /** false: a SQLite file on a network share is refused. Default: it gets a warning. */
+  readonly sqliteOnShare?: boolean | undefined;
   /** Returns the PostgreSQL password for each new connection. Default: the URL's. */
   readonly storePassword?: (() => string | Promise<string>) | undefined;
   /** Remembers a refused password from one attempt to open the store to the next. Default: each attempt logs in. */

@@ -65,7 +65,7 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
   test("runs on a read-only root, as process 1 and an unprivileged user, and stops with 0", async () => {
     const [peer = 0, http = 0] = freePorts(2);
     const listeners = ["--peer-addr", `127.0.0.1:${peer}`, "--http-addr", `:${http}`];
-    await using container = new Container(image, ["serve", ...listeners]);
+    await using container = new Container(image, ["serve", ...listeners, "--open"]);
     const pid = await container.pid();
     const status = await Bun.file(`/proc/${pid}/status`).text();
     for (const line of [
@@ -95,7 +95,7 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
     const { code, stdout, stderr } = await container.stop();
     expect({ code, stdout }).toEqual({ code: 0, stdout: "" });
     const complaints = stderr.split("\n").filter((line) => /ERROR|WARN/.test(line));
-    expect(complaints).toEqual([expect.stringContaining("give --client-token-file")]);
+    expect(complaints).toEqual([]);
     expect(await readdir(image.data)).toContain("hedgerow.db");
   });
 

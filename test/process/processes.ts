@@ -53,6 +53,8 @@ export type Answer<T> =
 export interface Place {
   readonly peer: string;
   readonly http: string;
+  /** Whether clients need no token, though `http` is no loopback address. Default false. */
+  readonly isOpen?: boolean;
   /** Default: no gRPC listener. */
   readonly grpc?: string;
   /** Words before the binary, such as `ip netns exec NAME`. */
@@ -152,7 +154,8 @@ export class Node {
       ],
       {
         cwd: this.folder,
-        env: { ...process.env, ...this.env },
+        // A variable, since the last release refuses unknown flags.
+        env: { ...process.env, ...(this.place.isOpen && { HEDGEROW_OPEN: "true" }), ...this.env },
         stdin: "ignore",
         stdout: "ignore",
         stderr: "pipe",

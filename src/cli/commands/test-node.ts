@@ -64,7 +64,7 @@ async function runTestNode(context: CliContext, config: Config<typeof FLAGS>): P
     },
   };
   try {
-    await runNode({ ...context, environment }, { ...config, store }, hooks);
+    await runNode({ ...context, environment }, { ...config, store, sqliteOnShare: true }, hooks);
   } finally {
     removeFolder();
   }

@@ -98,6 +98,7 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...(shared.isStoreTemporary ? ["--temporary-store"] : []),
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],
     ...["--log-level", "warn", "--log-format", "pretty"],
+    "--sqlite-on-share", // all nodes are on this machine
     "--stop-with-stdin",
   ];
 }

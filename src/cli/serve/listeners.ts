@@ -1,6 +1,5 @@
 import { usageError } from "../../errors.ts";
 import { DEFAULT_PEER_PORT, resolvePeerAddress, splitAddress } from "../../node/address.ts";
-import type { Logger } from "../../observe/logger.ts";
 import { isLoopback, isWildcard } from "../../runtime/hosts.ts";
 import type { ServeConfig } from "../flags.ts";
 
@@ -52,14 +51,19 @@ function isOnAll({ flag, address }: Listener): boolean {
   return host === "" || isWildcard(host);
 }
 
-/** Warns if other machines can reach a listener for clients, and the node has no tokens. */
-export function warnOfOpenListeners(config: ServeConfig, logger: Logger): void {
-  if (config.clientTokenFile !== null || config.clientTokens !== null) return;
+/** Throws `invalid_argument` if other machines can reach a listener for clients that has neither tokens nor `--open`. */
+export function checkListenerAccess(config: ServeConfig): void {
+  const hasTokens = config.clientTokenFile !== null || config.clientTokens !== null;
+  if (hasTokens && config.open)
+    throw usageError("the node is both open and has tokens: leave out --open or the tokens");
+  if (hasTokens || config.open) return;
   const [, ...listeners] = listenersOf(config);
-  const open = listeners
+  const reachable = listeners
     .filter(({ address }) => !isLoopback(splitAddress(address).host))
     .map(({ flag, address }) => `${flag} ${address}`);
-  if (open.length === 0) return;
-  const fix = "give --client-token-file, or listen on 127.0.0.1";
-  logger.warn(`anyone who reaches ${open.join(" or ")} may read and write: ${fix}`);
+  if (reachable.length === 0) return;
+  const problem = `other machines can reach ${reachable.join(" and ")}, and the node has no tokens`;
+  throw usageError(
+    `${problem}: give --client-token-file or HEDGEROW_CLIENT_TOKENS, listen on 127.0.0.1, or let anyone read and write with --open`,
+  );
 }

@@ -26,7 +26,7 @@ import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from 
 import { awaitAttachedProcesses, loadAttachServer } from "./attach.ts";
 import { collectUnderStreams, collectAfterBursts } from "./garbage-collection.ts";
 import { haveKeysOwners, impliedFlags } from "./implied-flags.ts";
-import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
+import { checkListenerAccess, checkListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
 import { variableWarnings } from "./variable-warnings.ts";
@@ -132,6 +132,7 @@ async function serve(
   const { attachMode, ...implied } = impliedFlags(given, { isStoreTemporary, isAttachSet });
   const config = { ...given, ...implied };
   await checkListeners(config);
+  checkListenerAccess(config);
   await using closing = new AsyncDisposableStack();
   const lines = stderrLog(context, config);
   const logger = startLog({ ...config, isDefaultStore: !isStoreGiven(context) }, lines);
@@ -141,7 +142,6 @@ async function serve(
   const { Hedgerow, demoHandlers } = await loadParts(clock);
   const known = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
   for (const warning of variableWarnings(context.environment, known)) logger.warn(warning);
-  warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
   const createAttachServer = await loadAttachServer(config, { ...attachMode, addsQueueFunctions });
   let statePrefixes: Core["statePrefixes"] = null;

@@ -66,8 +66,8 @@ export interface HedgerowOptions {
   /**
    * Shared database, the same on all nodes: `sqlite:PATH`, `postgres://USER@HOST:PORT/DATABASE`,
    * `spanner:projects/P/instances/I/databases/D`, or `none`. Without a store, members, broadcasts, sharders and spill
-   * stores work; features that need a leader throw `not_supported`. Default `sqlite:./hedgerow.db`, with a
-   * warning in Kubernetes.
+   * stores work; features that need a leader throw `not_supported`. Default `sqlite:./hedgerow.db`. In
+   * Kubernetes there is no default, except on a `network` in memory.
    */
   readonly store?: string | undefined;
   /**
@@ -80,6 +80,8 @@ export interface HedgerowOptions {
    * ends it. Meanwhile the listener of `http` is live but not ready. Default false: `start` throws the store's error.
    */
   readonly waitForStore?: boolean | undefined;
+  /** true: accept a SQLite file on a network share, which only one machine may then use. Default false. */
+  readonly sqliteOnShare?: boolean | undefined;
   /** `host:port` of the peer listener. `:port` and "" use this machine's IP address. Default `:8080`. */
   readonly address?: string | undefined;
   /**

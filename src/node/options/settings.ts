@@ -31,6 +31,11 @@ export const SETTINGS = {
       option: "waitForStore",
       help: "keep retrying if the database is down or refuses the node at its start, instead of exiting; meanwhile the node logs why, and is live but not ready",
     },
+    sqliteOnShare: {
+      ...kinds.SWITCH,
+      option: "sqliteOnShare",
+      help: "accept a SQLite file on a network share, such as NFS; only one machine may then use the file, or it gets corrupted",
+    },
     lockTable: {
       ...kinds.tableName,
       option: "lockTable",

@@ -1,5 +1,6 @@
 import { readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { usageError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 
 export interface Mount {
@@ -43,11 +44,15 @@ export function findMount(mountinfo: string, path: string): Mount | null {
   return found;
 }
 
-/** Warns unless SQLite's locks are known to work on the file's file system. */
-export function warnOfMount(path: string, logger: Logger): void {
-  const mount = describeMount(path);
+/** Throws `invalid_argument` for a share that is not accepted. Otherwise warns unless SQLite's locks are known to work. */
+export function checkMount(mount: Mount | null, acceptsShare: boolean, logger: Logger): void {
   if (mount === null || mount.locking === "works") return;
   const { type, directory } = mount;
+  if (mount.locking === "fails" && !acceptsShare) {
+    throw usageError(
+      `SQLite's locks do not hold on ${type} at ${directory}, so two nodes could write at once: choose a store on a local disk, or give --sqlite-on-share (sqliteOnShare) if only this machine uses the file`,
+    );
+  }
   const problem =
     mount.locking === "fails"
       ? "SQLite's locks do not hold on this file system"

@@ -17,7 +17,7 @@ import { LAST_CHARACTER, sqliteLocks } from "./lock.ts";
 import { describeLockHolder } from "./lock-holder.ts";
 import { sqliteLog } from "./log.ts";
 import { logRows } from "./log-rows.ts";
-import { warnOfMount } from "./mount.ts";
+import { checkMount, describeMount } from "./mount.ts";
 import { checkOwner, createTables, markNew, TABLE_NAME_RULES } from "./schema.ts";
 import { sqliteSemaphores } from "./semaphores.ts";
 import { sqliteShards } from "./shards.ts";
@@ -53,6 +53,7 @@ export async function openSqlite(options: SqliteOptions): Promise<Store> {
     const message = `--store ${JSON.stringify(`sqlite:${options.path}`)}: ${problem}`;
     throw usageError(message);
   }
+  checkMount(describeMount(path), options.sqliteOnShare ?? true, logger);
   createFile(path);
   checkWal(path);
   const opened: Database[] = [];
@@ -67,7 +68,6 @@ export async function openSqlite(options: SqliteOptions): Promise<Store> {
     const writer = open({ readwrite: true });
     const reader = open({ readonly: true });
     await prepareFile(writer, reader, path, options);
-    warnOfMount(path, logger);
     return sqliteStore(new Connection(writer, reader, path, runtime, logger), options);
   } catch (error) {
     for (const database of opened) database.close(true);

@@ -73,6 +73,7 @@ export class Network implements AsyncDisposable {
     return Array.from({ length: this.size }, (_, node) => ({
       peer: `${this.#address("peers", FIRST + node)}:${PEER_PORT}`,
       http: `${this.#address("clients", FIRST + node)}:${HTTP_PORT}`,
+      isOpen: true,
       within: ["ip", "netns", "exec", this.#namespace(node)],
     }));
   }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { chmod, writeFile } from "node:fs/promises";
+import { chmod, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
 import { checkTokens } from "../../../src/cli/doctor/tokens.ts";
@@ -8,7 +8,7 @@ import { Hedgerow } from "../../../src/hedgerow.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
-import { serve } from "../../kit/cli/serve-kit.ts";
+import { ANY_PORTS, serve, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const RW = "rw-0123456789abcdef";
 const RO = "ro-0123456789abcdef";
@@ -67,7 +67,6 @@ test("a client with an rw token can write, one with an ro token can read, others
     expect(await run(token, put)).toMatchObject({ code: 1, stderr: expect.stringMatching(line) });
   expect(await run("rw", close)).toMatchObject({ code: 0 });
   expect(process.stderr).not.toContain("0123456789abcdef");
-  expect(process.stderr).not.toContain("may read and write");
 
   await writeSecret(tokens, `ro ${RO}\n`);
   await until("the removed token is refused", async () => (await run("rw", ["keys"])).code === 1);
@@ -158,6 +157,7 @@ test("with tokens in variables alone, the node checks them, and commands and doc
 test.each([
   [{ HEDGEROW_CLIENT_TOKENS: `rw ${RW},${RO}` }, "HEDGEROW_CLIENT_TOKENS=... entry 2: give rw"],
   [{ HEDGEROW_CLIENT_TOKENS: `rw ${RW}`, HEDGEROW_CLIENT_TOKEN_FILE: "t" }, "give one of them"],
+  [{ HEDGEROW_CLIENT_TOKENS: `rw ${RW}`, HEDGEROW_OPEN: "true" }, "leave out --open or the tokens"],
   [{ HEDGEROW_CALLBACK_KEYS: RW }, "HEDGEROW_CALLBACK_KEYS=... signs nothing"],
   [
     {
@@ -185,15 +185,26 @@ test("the library takes its clients' tokens as text", async () => {
   expect([await statusWith(RO), await statusWith(RW)]).toEqual([200, 401]);
 });
 
-test("a reachable listener without tokens logs one warning, and accepts extra host names", async () => {
+test.each([
+  [["--http-addr", "0.0.0.0:0"], { HEDGEROW_CLIENT_TOKENS: "" }, "--http-addr 0.0.0.0:0"],
+  [["--http-addr", ":0"], { HEDGEROW_CLIENT_TOKEN: `rw ${RW}` }, "--http-addr :0"],
+  [["--grpc-addr", ":0"], { HEDGEROW_CLIENT_TOKEN_FILE: "" }, "--grpc-addr :0"],
+])("serve %j without tokens is refused before it opens a store", async (flags, env, listener) => {
+  const folder = await testFolder();
+  const node = startProcess(["serve", ...ANY_PORTS, ...flags], folder, env);
+  await until("the start ends", () => /serving|--open/.test(node.stderr));
+  expect(node.stderr).toBe(
+    `hedgerow serve: other machines can reach ${listener}, and the node has no tokens: give --client-token-file or HEDGEROW_CLIENT_TOKENS, listen on 127.0.0.1, or let anyone read and write with --open\n`,
+  );
+  expect([await node.ended(), await readdir(folder)]).toEqual([2, []]);
+});
+
+test("with --open a reachable listener needs no token, and accepts extra host names", async () => {
   const hosts = ["--http-hosts", "svc.example.com,b.example.com"];
   const flags = ["--http-addr", ":0", "--grpc-addr", ":0", ...hosts];
-  const { process, url } = await serve(await testFolder(), flags);
-  expect(process.stderr.match(/^.*may read and write.*$/gm)).toEqual([
-    expect.stringContaining(
-      "anyone who reaches --http-addr :0 or --grpc-addr :0 may read and write: give --client-token-file, or listen on 127.0.0.1",
-    ),
-  ]);
+  const { process, url } = await serve(await testFolder(), [...flags, "--open"]);
+  expect(process.stderr).not.toContain("WARN");
+  expect((await fetch(`http://127.0.0.1:${new URL(url).port}/metrics`)).status).toBe(200);
   const statusFor = async (host: string) =>
     (await fetch(`http://127.0.0.1:${new URL(url).port}/livez`, { headers: { host } })).status;
   expect(await statusFor("svc.example.com:80")).toBe(200);

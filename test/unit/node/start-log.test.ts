@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import { realpath } from "node:fs/promises";
+import { readdir, realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { Process, testFolder } from "../../kit/cli/process-kit.ts";
+import { Process, PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
-import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
+import { ANY_PORTS, startDev, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const IN_POD = { KUBERNETES_SERVICE_HOST: "127.0.0.1" };
-const NO_STORE_WARNING = "no store is given, so each pod is its own cluster";
+const NO_STORE = "no store is given, so each pod would be its own cluster";
 
 /** The log of `serve` up to its start. */
 async function serveLog(env: Record<string, string>, flags: readonly string[] = []) {
@@ -46,16 +46,30 @@ test("quotes and spaces around a table or store are removed, without a warning",
   expect(log).not.toContain("WARN");
 });
 
-test("in a pod, serve warns of the default store, but not of a given one", async () => {
-  expect(await serveLog(IN_POD)).toContain(NO_STORE_WARNING);
+test("in a pod, serve refuses the default store, but not a given one", async () => {
+  const folder = await testFolder();
+  const node = startProcess(["serve", ...ANY_PORTS], folder, IN_POD);
+  await until("the start ends", () => /serving|would be/.test(node.stderr));
+  expect(node.stderr).toStartWith(`hedgerow serve: ${NO_STORE}: set the store to postgres://`);
+  expect([await node.ended(), await readdir(folder)]).toEqual([2, []]);
   expect(await serveLog(IN_POD, ["--store=sqlite:./hedgerow.db"])).not.toContain("WARN");
   expect(await serveLog({ ...IN_POD, HEDGEROW_STORE: "sqlite:a.db" })).not.toContain("WARN");
 });
 
-test("in a pod, `store: undefined` gets a warning even without a logger", async () => {
-  expect((await runLibrary(IN_POD, "store: undefined")).stderr).toContain(NO_STORE_WARNING);
-  expect((await runLibrary(IN_POD, 'store: "sqlite:./hedgerow.db"')).stderr).toBe("");
-  expect((await runLibrary({ KUBERNETES_SERVICE_HOST: "" }, "store: undefined")).stderr).toBe("");
+test("in a pod, the library refuses `store: undefined`, except on a test's network", async () => {
+  const source = `
+    import { Hedgerow } from "${join(import.meta.dir, "../../../src/index.ts")}";
+    await (await Hedgerow.start({ address: "127.0.0.1:0", store: undefined })).stop();`;
+  const folder = await testFolder();
+  const program = new Process(["-e", source], folder, IN_POD, [process.execPath]);
+  expect([await program.ended(), await readdir(folder)]).toEqual([1, []]);
+  expect(program.stderr).toContain(`${NO_STORE}: set the store to`);
+  expect((await runLibrary(IN_POD, "store: undefined")).stderr).toBe("");
+});
+
+test("in a pod, dev and test nodes need no store", async () => {
+  await startDev(await testFolder(), ["env", "KUBERNETES_SERVICE_HOST=127.0.0.1", ...PROGRAM]);
+  await startProcess(["test-node"], await testFolder(), IN_POD).waitForOutput(/^http:/m);
 });
 
 test("the first log line names the store, without its password", async () => {

@@ -106,12 +106,14 @@ test("an added key signs after the next read of the file; an invalid file change
   expect(logger.lines.join()).not.toContain(KEY);
 });
 
-test("a remote service without a key, and a key that all users can read, cause warnings", async () => {
+test.each(["onSend", "onBroadcast", "onKey"])("%s at another host needs a key", async (kind) => {
+  await expect(open({ [kind]: new URL("http://service.example.com:9000/") })).rejects.toThrow(
+    "the service at service.example.com:9000 could not know who sends it messages: give --callback-key-file or HEDGEROW_CALLBACK_KEYS to sign them",
+  );
+});
+
+test("a key that all users can read causes a warning", async () => {
   const away = new URL("http://service.example.com:9000/send");
-  const unsigned = await open({ onSend: away });
-  expect(unsigned.logger.lines).toEqual([
-    "the service at service.example.com:9000 cannot know who sends it messages: give --callback-key-file to sign them {}",
-  ]);
   await write(KEY, 0o644);
   const shown = await open({ onSend: away, keyFile });
   expect(shown.logger.lines).toEqual([

@@ -1,7 +1,11 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describeMount, findMount, warnOfMount } from "../../../../src/store/sqlite/mount.ts";
+import { Hedgerow, memoryNetwork } from "../../../../src/index.ts";
+import * as mounts from "../../../../src/store/sqlite/mount.ts";
+import { checkMount, describeMount, findMount } from "../../../../src/store/sqlite/mount.ts";
+import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 
 const MOUNTS = `1 1 0:2 / / rw - rootfs rootfs rw
@@ -47,7 +51,7 @@ test.each([
 
 test.skipIf(process.platform !== "linux")("an unknown file system is named", () => {
   const logger = new RecordingLogger();
-  warnOfMount("/proc/hedgerow.db", logger);
+  checkMount(describeMount("/proc/hedgerow.db"), false, logger);
   expect(logger.lines).toHaveLength(1);
   expect(logger.lines[0]).toStartWith("it is not known whether");
   expect(logger.lines[0]).toEndWith('{"type":"proc","directory":"/proc"}');
@@ -57,4 +61,17 @@ test.skipIf(process.platform !== "linux")("a file that does not exist yet has a 
   const mount = describeMount(join(tmpdir(), "no", "such", "file.db"));
   expect(mount?.directory.startsWith("/")).toBe(true);
   expect(mount?.type).not.toBe("");
+});
+
+test("a node refuses a share before it creates the file, unless sqliteOnShare is set", async () => {
+  // No test can mount NFS, so the kernel's table of mounts is replaced.
+  using _ = spyOn(mounts, "describeMount").mockReturnValue(findMount(MOUNTS, "/data/x.db"));
+  const folder = await testFolder();
+  const options = { store: `sqlite:${folder}/x.db`, network: memoryNetwork() };
+  await expect(Hedgerow.start(options).then((node) => node.stop())).rejects.toThrow(
+    /^SQLite's locks do not hold on nfs4 at \/data, .* --sqlite-on-share/,
+  );
+  expect(await readdir(folder)).toEqual([]);
+  await (await Hedgerow.start({ ...options, sqliteOnShare: true })).stop();
+  expect(await readdir(folder)).toContain("x.db");
 });

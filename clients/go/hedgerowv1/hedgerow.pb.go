@@ -1956,7 +1956,10 @@ type TransactRequest struct {
 	// As in PutRequest. Only for one put, with no `deletes` and no condition on another key.
 	NoAppend bool `protobuf:"varint,7,opt,name=no_append,json=noAppend,proto3" json:"no_append,omitempty"`
 	// As in PutRequest.
-	ValidUntil    *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	ValidUntil *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	// For imports: stores the values under state prefixes as they are, even if they are no valid states. A token with a
+	// scope must not set it.
+	Restores      *bool `protobuf:"varint,9,opt,name=restores,proto3,oneof" json:"restores,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2045,6 +2048,13 @@ func (x *TransactRequest) GetValidUntil() *timestamppb.Timestamp {
 		return x.ValidUntil
 	}
 	return nil
+}
+
+func (x *TransactRequest) GetRestores() bool {
+	if x != nil && x.Restores != nil {
+		return *x.Restores
+	}
+	return false
 }
 
 type KeyCondition struct {
@@ -2243,7 +2253,7 @@ type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key to delete. Give either `key` or `prefix`.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// Deletes all keys that begin with this prefix. Excludes `key`, `id` and `if_version`.
+	// Deletes all keys that begin with this prefix, which must end with `/` or `:`. Excludes `key`, `id` and `if_version`.
 	Prefix string `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// Your id for the deletion, as in PutRequest. A repeated call with the same id does not delete a newer value.
 	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
@@ -2254,7 +2264,9 @@ type DeleteRequest struct {
 	// As in PutRequest.
 	DirectWrite bool `protobuf:"varint,6,opt,name=direct_write,json=directWrite,proto3" json:"direct_write,omitempty"`
 	// As in PutRequest. For a prefix it limits the first step.
-	ValidUntil    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	ValidUntil *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	// Allows a `prefix` with any ending. Then `customers/7` includes `customers/70`.
+	Partial       *bool `protobuf:"varint,8,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2336,6 +2348,13 @@ func (x *DeleteRequest) GetValidUntil() *timestamppb.Timestamp {
 		return x.ValidUntil
 	}
 	return nil
+}
+
+func (x *DeleteRequest) GetPartial() bool {
+	if x != nil && x.Partial != nil {
+		return *x.Partial
+	}
+	return false
 }
 
 type DeleteResponse struct {
@@ -2420,6 +2439,7 @@ type PurgeRequest struct {
 	Fence         *Fence                 `protobuf:"bytes,5,opt,name=fence,proto3" json:"fence,omitempty"`
 	DirectWrite   bool                   `protobuf:"varint,6,opt,name=direct_write,json=directWrite,proto3" json:"direct_write,omitempty"`
 	ValidUntil    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
+	Partial       *bool                  `protobuf:"varint,8,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2501,6 +2521,13 @@ func (x *PurgeRequest) GetValidUntil() *timestamppb.Timestamp {
 		return x.ValidUntil
 	}
 	return nil
+}
+
+func (x *PurgeRequest) GetPartial() bool {
+	if x != nil && x.Partial != nil {
+		return *x.Partial
+	}
+	return false
 }
 
 // The fields are those of DeleteResponse. `count` includes deleted keys that still had a history.
@@ -9303,7 +9330,10 @@ type EraseActorResponse struct {
 	// Number of recorded results of calls with an id that this call has erased.
 	Ids uint32 `protobuf:"varint,3,opt,name=ids,proto3" json:"ids,omitempty"`
 	// Number of queued calls that this call has deleted. Absent if there were none, and on nodes before 0.11.0.
-	QueuedCalls   *uint32 `protobuf:"varint,4,opt,name=queued_calls,json=queuedCalls,proto3,oneof" json:"queued_calls,omitempty"`
+	QueuedCalls *uint32 `protobuf:"varint,4,opt,name=queued_calls,json=queuedCalls,proto3,oneof" json:"queued_calls,omitempty"`
+	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry
+	// has the same result. Absent if the node or the key's owner is older than 0.12.0.
+	Found         *bool `protobuf:"varint,5,opt,name=found,proto3,oneof" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9364,6 +9394,13 @@ func (x *EraseActorResponse) GetQueuedCalls() uint32 {
 		return *x.QueuedCalls
 	}
 	return 0
+}
+
+func (x *EraseActorResponse) GetFound() bool {
+	if x != nil && x.Found != nil {
+		return *x.Found
+	}
+	return false
 }
 
 type SchedulesRequest struct {
@@ -16545,7 +16582,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vPutResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\ttimestamp\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\tR\aversion\"\xc6\x02\n" +
+	"\aversion\x18\x03 \x01(\tR\aversion\"\xf4\x02\n" +
 	"\x0fTransactRequest\x129\n" +
 	"\n" +
 	"conditions\x18\x01 \x03(\v2\x19.hedgerow.v1.KeyConditionR\n" +
@@ -16557,7 +16594,9 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fdirect_write\x18\x06 \x01(\bR\vdirectWrite\x12\x1b\n" +
 	"\tno_append\x18\a \x01(\bR\bnoAppend\x12;\n" +
 	"\vvalid_until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"validUntil\":\n" +
+	"validUntil\x12\x1f\n" +
+	"\brestores\x18\t \x01(\bH\x00R\brestores\x88\x01\x01B\v\n" +
+	"\t_restores\":\n" +
 	"\fKeyCondition\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\"{\n" +
@@ -16569,7 +16608,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x10TransactResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\ttimestamp\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\tR\aversion\"\x86\x02\n" +
+	"\aversion\x18\x03 \x01(\tR\aversion\"\xb1\x02\n" +
 	"\rDeleteRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n" +
@@ -16579,14 +16618,17 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05fence\x18\x05 \x01(\v2\x12.hedgerow.v1.FenceR\x05fence\x12!\n" +
 	"\fdirect_write\x18\x06 \x01(\bR\vdirectWrite\x12;\n" +
 	"\vvalid_until\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"validUntilB\r\n" +
-	"\v_if_version\"\x99\x01\n" +
+	"validUntil\x12\x1d\n" +
+	"\apartial\x18\b \x01(\bH\x01R\apartial\x88\x01\x01B\r\n" +
+	"\v_if_versionB\n" +
+	"\n" +
+	"\b_partial\"\x99\x01\n" +
 	"\x0eDeleteResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\ttimestamp\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12\x19\n" +
 	"\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\b\n" +
-	"\x06_count\"\x85\x02\n" +
+	"\x06_count\"\xb0\x02\n" +
 	"\fPurgeRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n" +
@@ -16596,8 +16638,11 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05fence\x18\x05 \x01(\v2\x12.hedgerow.v1.FenceR\x05fence\x12!\n" +
 	"\fdirect_write\x18\x06 \x01(\bR\vdirectWrite\x12;\n" +
 	"\vvalid_until\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"validUntilB\r\n" +
-	"\v_if_version\"\x98\x01\n" +
+	"validUntil\x12\x1d\n" +
+	"\apartial\x18\b \x01(\bH\x01R\apartial\x88\x01\x01B\r\n" +
+	"\v_if_versionB\n" +
+	"\n" +
+	"\b_partial\"\x98\x01\n" +
 	"\rPurgeResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\ttimestamp\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n" +
@@ -17086,13 +17131,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\acallers\x18\x02 \x01(\tH\x00R\acallers\x88\x01\x01B\n" +
 	"\n" +
-	"\b_callers\"\x94\x01\n" +
+	"\b_callers\"\xb9\x01\n" +
 	"\x12EraseActorResponse\x12\x1b\n" +
 	"\thad_state\x18\x01 \x01(\bR\bhadState\x12\x16\n" +
 	"\x06alarms\x18\x02 \x01(\rR\x06alarms\x12\x10\n" +
 	"\x03ids\x18\x03 \x01(\rR\x03ids\x12&\n" +
-	"\fqueued_calls\x18\x04 \x01(\rH\x00R\vqueuedCalls\x88\x01\x01B\x0f\n" +
-	"\r_queued_calls\"\x12\n" +
+	"\fqueued_calls\x18\x04 \x01(\rH\x00R\vqueuedCalls\x88\x01\x01\x12\x19\n" +
+	"\x05found\x18\x05 \x01(\bH\x01R\x05found\x88\x01\x01B\x0f\n" +
+	"\r_queued_callsB\b\n" +
+	"\x06_found\"\x12\n" +
 	"\x10SchedulesRequest\"N\n" +
 	"\x11SchedulesResponse\x129\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xe1\x02\n" +
@@ -18432,6 +18479,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[8].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[9].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[20].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[23].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[27].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[28].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[29].OneofWrappers = []any{}

@@ -3196,6 +3196,13 @@ type TransactRequest = Message<"hedgerow.v1.TransactRequest"> & {
      * @generated from field: google.protobuf.Timestamp valid_until = 8;
      */
     validUntil?: Timestamp | undefined;
+    /**
+     * For imports: stores the values under state prefixes as they are, even if they are no valid states. A token with a
+     * scope must not set it.
+     *
+     * @generated from field: optional bool restores = 9;
+     */
+    restores?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.TransactRequest.
@@ -3299,7 +3306,7 @@ type DeleteRequest = Message<"hedgerow.v1.DeleteRequest"> & {
      */
     key: string;
     /**
-     * Deletes all keys that begin with this prefix. Excludes `key`, `id` and `if_version`.
+     * Deletes all keys that begin with this prefix, which must end with `/` or `:`. Excludes `key`, `id` and `if_version`.
      *
      * @generated from field: string prefix = 2;
      */
@@ -3334,6 +3341,12 @@ type DeleteRequest = Message<"hedgerow.v1.DeleteRequest"> & {
      * @generated from field: google.protobuf.Timestamp valid_until = 7;
      */
     validUntil?: Timestamp | undefined;
+    /**
+     * Allows a `prefix` with any ending. Then `customers/7` includes `customers/70`.
+     *
+     * @generated from field: optional bool partial = 8;
+     */
+    partial?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.DeleteRequest.
@@ -3408,6 +3421,10 @@ type PurgeRequest = Message<"hedgerow.v1.PurgeRequest"> & {
      * @generated from field: google.protobuf.Timestamp valid_until = 7;
      */
     validUntil?: Timestamp | undefined;
+    /**
+     * @generated from field: optional bool partial = 8;
+     */
+    partial?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.PurgeRequest.
@@ -6386,6 +6403,13 @@ type EraseActorResponse = Message<"hedgerow.v1.EraseActorResponse"> & {
      * @generated from field: optional uint32 queued_calls = 4;
      */
     queuedCalls?: number | undefined;
+    /**
+     * False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry
+     * has the same result. Absent if the node or the key's owner is older than 0.12.0.
+     *
+     * @generated from field: optional bool found = 5;
+     */
+    found?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.EraseActorResponse.

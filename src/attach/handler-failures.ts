@@ -4,6 +4,7 @@ import { messageOf } from "../errors.ts";
 import type { HandlerFailureSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_ERROR_CHARACTERS } from "../messaging/service-bounds.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { maskSecrets } from "../runtime/secrets.ts";
 
 /** Maximum characters of an error in a report, which the dashboard reads every 2 s. */
 const MAX_REPORTED_CHARACTERS = 300;
@@ -44,7 +45,7 @@ export class HandlerFailures {
     const { failure, at } = this.#last;
     return {
       ...failure,
-      error: failure.error.slice(0, MAX_REPORTED_CHARACTERS).toWellFormed(),
+      error: maskSecrets(failure.error).slice(0, MAX_REPORTED_CHARACTERS).toWellFormed(),
       age: durationFromMs(Math.round(this.clock.now() - at)),
       count: BigInt(this.counts[failure.kind]),
     };

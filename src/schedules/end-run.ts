@@ -1,11 +1,11 @@
 import type { RunResult } from "../portable/call-job.ts";
+import { storedError } from "../runtime/secrets.ts";
 import { type ScheduleState, type StoredRun, withoutGrant } from "./schedule-state.ts";
 
 /**
  * Delay before a failed job runs again, in milliseconds. It doubles with each failure, from `first` up to `longest`.
  */
 const RETRY_DELAY_MS = { first: 1_000, longest: 60_000 };
-const MAX_ERROR_LENGTH = 500;
 
 /** Returns a schedule's stored state after the running attempt has ended with this result. */
 export function endRun(
@@ -14,7 +14,7 @@ export function endRun(
   now: number,
 ): ScheduleState {
   const [run, ...older] = state.runs as [StoredRun, ...StoredRun[]];
-  const reason = error?.slice(0, MAX_ERROR_LENGTH).toWellFormed();
+  const reason = error && storedError(error);
   const runs = [{ ...withoutGrant(run), ended: now, outcome, error: reason }, ...older];
   const ended = { ...state, runs, retries: undefined, timeoutMs: undefined };
   if (outcome === "interrupted" || run.superseded) return ended;

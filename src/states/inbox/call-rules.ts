@@ -1,5 +1,5 @@
 // Computes the values of a queued call's row. Nothing here waits or writes.
-import { MAX_ERROR_CHARACTERS } from "../../messaging/service-bounds.ts";
+import { maskSecrets, storedError } from "../../runtime/secrets.ts";
 import type { CallProgress, StoredCall, WaitingCall } from "../../store/inbox-ports.ts";
 import { MAX_UNENDED, PLAIN_RETRIES, pauseAfter } from "../alarm-retries.ts";
 import { FIRST_PAUSE_MS, MAX_ATTEMPTS } from "../stored-alarm.ts";
@@ -77,7 +77,7 @@ export function failedProgress(
   error: string,
   random: number,
 ): CallProgress {
-  const failed = { attempts, unended, error: storedText(error) };
+  const failed = { attempts, unended, error: storedError(error) };
   if (hasUsedAllAttempts(failed)) return { ...failed, dueInMs: 0, end: "stopped" };
   return {
     ...failed,
@@ -88,19 +88,15 @@ export function failedProgress(
 /** Returns the values to store for a call that cannot run now because of `cause`. No attempt is used up. */
 export function postponedProgress(call: StoredCall, cause: string): CallProgress {
   const { attempts, unended } = call;
-  return { attempts, unended, error: storedText(cause), dueInMs: waitMsOf(call) };
+  return { attempts, unended, error: storedError(cause), dueInMs: waitMsOf(call) };
 }
 
 /** Returns the values to store for a call that cannot run until the service changes. No attempt is used up. */
 export function restingProgress(call: StoredCall, cause: string): CallProgress & { error: string } {
   const { attempts, unended } = call;
-  return { attempts, unended, error: storedText(cause), dueInMs: 0, rests: true };
+  return { attempts, unended, error: storedError(cause), dueInMs: 0, rests: true };
 }
 
 export function rejectedProgress({ attempts }: Counts, rejection: string): CallProgress {
-  return { attempts, unended: 0, error: rejection, dueInMs: 0, end: "rejected" };
-}
-
-function storedText(error: string): string {
-  return error.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
+  return { attempts, unended: 0, error: maskSecrets(rejection), dueInMs: 0, end: "rejected" };
 }

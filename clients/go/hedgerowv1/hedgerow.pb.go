@@ -10393,8 +10393,9 @@ type AcquireRunRequest struct {
 	// Name of the schedule, 1 to 1,015 bytes.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
+	// A misleading expression, as with a step of 90 minutes, is refused unless the schedule has it already.
 	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
-	// IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: UTC.
+	// IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: the schedule's stored zone, or else UTC.
 	TimeZone string `protobuf:"bytes,3,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// Number of crashed attempts after which a run is given up. 0: 3.
 	Attempts uint32 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
@@ -10417,6 +10418,9 @@ type AcquireRunRequest struct {
 	// A new UUID, 16 to 64 characters. Send it in each call until you start a job, and never again: two callers with the
 	// same id could both get the attempt. Nodes before 0.9.0 ignore it.
 	AcquisitionId *string `protobuf:"bytes,12,opt,name=acquisition_id,json=acquisitionId,proto3,oneof" json:"acquisition_id,omitempty"`
+	// Whether `time_zone` is only the zone of your process, so a stored zone stays. An empty `time_zone` then means that
+	// your zone has no name. A new schedule is then refused if its times depend on the zone.
+	IsProcessZone *bool `protobuf:"varint,13,opt,name=is_process_zone,json=isProcessZone,proto3,oneof" json:"is_process_zone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10533,6 +10537,13 @@ func (x *AcquireRunRequest) GetAcquisitionId() string {
 		return *x.AcquisitionId
 	}
 	return ""
+}
+
+func (x *AcquireRunRequest) GetIsProcessZone() bool {
+	if x != nil && x.IsProcessZone != nil {
+		return *x.IsProcessZone
+	}
+	return false
 }
 
 type AcquireRunResponse struct {
@@ -17196,7 +17207,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bschedule\x18\x01 \x01(\v2\x1b.hedgerow.v1.ScheduleStatusR\bschedule\"+\n" +
 	"\x15DeleteScheduleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x18\n" +
-	"\x16DeleteScheduleResponse\"\xbc\x03\n" +
+	"\x16DeleteScheduleResponse\"\xfd\x03\n" +
 	"\x11AcquireRunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -17210,11 +17221,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bdeclared\x18\n" +
 	" \x01(\bR\bdeclared\x12\x1c\n" +
 	"\await_id\x18\v \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n" +
-	"\x0eacquisition_id\x18\f \x01(\tH\x02R\racquisitionId\x88\x01\x01B\v\n" +
+	"\x0eacquisition_id\x18\f \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12+\n" +
+	"\x0fis_process_zone\x18\r \x01(\bH\x03R\risProcessZone\x88\x01\x01B\v\n" +
 	"\t_catch_upB\n" +
 	"\n" +
 	"\b_wait_idB\x11\n" +
-	"\x0f_acquisition_id\"\xd8\x01\n" +
+	"\x0f_acquisition_idB\x12\n" +
+	"\x10_is_process_zone\"\xd8\x01\n" +
 	"\x12AcquireRunResponse\x12(\n" +
 	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n" +
 	"\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n" +

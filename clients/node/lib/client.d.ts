@@ -6817,12 +6817,13 @@ type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
     name: string;
     /**
      * Five fields, as in `30 2 * * *` or `0 0 L * *`; a name such as `@hourly`; or an interval such as `@every 30s`.
+     * A misleading expression, as with a step of 90 minutes, is refused unless the schedule has it already.
      *
      * @generated from field: string cron = 2;
      */
     cron: string;
     /**
-     * IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: UTC.
+     * IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: the schedule's stored zone, or else UTC.
      *
      * @generated from field: string time_zone = 3;
      */
@@ -6884,6 +6885,13 @@ type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
      * @generated from field: optional string acquisition_id = 12;
      */
     acquisitionId?: string | undefined;
+    /**
+     * Whether `time_zone` is only the zone of your process, so a stored zone stays. An empty `time_zone` then means that
+     * your zone has no name. A new schedule is then refused if its times depend on the zone.
+     *
+     * @generated from field: optional bool is_process_zone = 13;
+     */
+    isProcessZone?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AcquireRunRequest.

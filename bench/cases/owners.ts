@@ -51,7 +51,7 @@ class Nodes implements AsyncDisposable {
     const ports = { peerPort: freePort(), httpPort: freePort() };
     const flags = serveArguments({ store: this.store, ...ports });
     const url = `http://127.0.0.1:${ports.httpPort}`;
-    const command = [this.binary, ...flags, "--shards", "251"];
+    const command = [this.binary, ...flags, "--shards", "251", "--demo-replies"];
     const ready = () =>
       fetch(`${url}/readyz`).then(
         ({ ok }) => ok,

@@ -101,6 +101,7 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 		node.Args = append(node.Args, "serve", "--peer-addr", freeAddress(), "--http-addr", address, "--client-token-file", "tokens")
 		node.Args = append(node.Args, "--lease", survivableLease.String())
 		node.Args, node.Dir = append(node.Args, flags...), folder
+		node.Env = append(os.Environ(), "HEDGEROW_DEMO_REPLIES=true")
 		if os.Getenv("TEST_NODE_LOGS") != "" {
 			node.Stderr = os.Stderr
 		}

@@ -90,17 +90,21 @@ export const SERVE_FLAGS = {
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",
-      help: "URL of your service, which gets a POST for each message to the leader while this node leads; default: a built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each message to the leader while this node leads",
     },
     onBroadcast: {
       ...values.callbackUrl,
       similarOption: "onBroadcast",
-      help: "URL of your service, which gets a POST for each broadcast, a message to all nodes; default: a built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each broadcast, a message to all nodes",
     },
     onKey: {
       ...values.callbackUrl,
       similarOption: "onKey",
-      help: "URL of your service, which gets a POST for each message to a key that this node owns; default: a built-in reply, unless a service has such a handler",
+      help: "URL of your service, which gets a POST for each message to a key that this node owns",
+    },
+    demoReplies: {
+      ...values.SWITCH,
+      help: "discard each message and stream for which the cluster has no handler, and send a built-in reply, as dev does; default: they fail with no_handler, except those of the demo routes, such as /send",
     },
     alarmTimeout: {
       ...values.duration(1),

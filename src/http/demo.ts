@@ -1,7 +1,8 @@
 import { Hono } from "hono";
-import type { BroadcastReply } from "../api/messages.ts";
+import type { BroadcastReply, StreamOptions } from "../api/messages.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import { leaderCallTimeoutMs } from "../lease/timing.ts";
+import { demoId, DemoMessage } from "../messaging/demo-message.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import { oneLine } from "../observe/format.ts";
 import type { Logger } from "../observe/logger.ts";
@@ -29,6 +30,13 @@ export function demoRoutes(
 ): Hono {
   const app = new Hono();
   const streamTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
+  const messageOfRequest = async (request: Request): Promise<DemoMessage> =>
+    new DemoMessage(new TextEncoder().encode((await bodyOf(request)) || DEFAULT_MESSAGE));
+  const streamOptions = ({ signal }: Request): StreamOptions => ({
+    signal,
+    timeoutMs: streamTimeoutMs,
+    metadata: { id: demoId(`${hostname}-${clock.wallMicros()}`) },
+  });
 
   app.all("/put", async (c) => {
     const body = await bodyOf(c.req.raw);
@@ -55,13 +63,13 @@ export function demoRoutes(
   });
 
   app.all("/send", async (c) => {
-    const message = (await bodyOf(c.req.raw)) || DEFAULT_MESSAGE;
+    const message = await messageOfRequest(c.req.raw);
     const reply = await node.sendToLeader(message, { signal: c.req.raw.signal });
     return line(200, `sender=${hostname}, reply=${textOf(reply)}`);
   });
 
   app.all("/broadcast", async (c) => {
-    const message = (await bodyOf(c.req.raw)) || DEFAULT_MESSAGE;
+    const message = await messageOfRequest(c.req.raw);
     const replies = await node.broadcast(message, { signal: c.req.raw.signal });
     const lines = replies.map(
       (reply) => `broadcast: sender=${hostname}, reply=${replyText(reply)}\n`,
@@ -78,14 +86,14 @@ export function demoRoutes(
 
   app.all("/streamsend", async (c) => {
     const message = (await bodyOf(c.req.raw)) || DEFAULT_STREAMED;
-    const call = { signal: c.req.raw.signal, timeoutMs: streamTimeoutMs };
+    const call = streamOptions(c.req.raw);
     for await (const _ of node.streamToLeader([message], call)); // ends when all messages have arrived
     return line(200, "OK");
   });
 
   app.all("/streambroadcast", async (c) => {
     const message = (await bodyOf(c.req.raw)) || DEFAULT_STREAMED;
-    const call = { signal: c.req.raw.signal, timeoutMs: streamTimeoutMs };
+    const call = streamOptions(c.req.raw);
     const ended = new Map<string, BroadcastReply>();
     for await (const reply of node.streamBroadcast([message], call)) ended.set(reply.node, reply);
     const last = [...ended.values()];
@@ -182,7 +190,7 @@ interface DemoHandlersOptions {
   readonly clock: Clock;
 }
 
-/** The handlers of a node whose program sets none. */
+/** The handlers of a node whose program sets none. `UserHandlers` decides which messages they get. */
 export function demoHandlers(
   { hostname, address, clock }: DemoHandlersOptions,
   haveKeysOwners = false,

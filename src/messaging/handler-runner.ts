@@ -13,6 +13,7 @@ import {
   type AbandonedHandlersOptions,
   type StuckObserver,
 } from "../portable/abandoned-handlers.ts";
+import { demoId, DemoMessage } from "./demo-message.ts";
 import { RelayError } from "./relay-error.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";
 import { SECOND_SERVICE_FIX } from "./second-service.ts";
@@ -63,9 +64,10 @@ export function newMessage(
   { runtime, self }: Pick<LeaderAccess, "runtime" | "self">,
 ): Message {
   const bytes = messageBytes("message", data, maxBytes);
+  const id = runtime.random.id();
   return {
     data: bytes === data ? copyBytes("the message", bytes) : bytes,
-    id: runtime.random.id(),
+    id: data instanceof DemoMessage ? demoId(id) : id,
     attempt: 1,
     from: self,
     maxReplyBytes: maxBytes === MAX_MESSAGE_BYTES ? 0 : maxBytes,

@@ -2,6 +2,7 @@ import { HedgerowError } from "../errors.ts";
 import type { Gossip } from "../members/gossip.ts";
 import type { MemberRecord } from "../members/member.ts";
 import type { Logger } from "../observe/logger.ts";
+import { isDemoId } from "./demo-message.ts";
 import { RelayError } from "./relay-error.ts";
 
 /** The bit of each handler of a service in a member's record. */
@@ -31,6 +32,8 @@ export interface UserHandlersOptions {
   readonly gossip: Pick<Gossip, "members" | "addHandlers" | "sync">;
   /** Names of this node's handlers that only give the demo's built-in reply. */
   readonly demoHandlers: readonly string[];
+  /** Whether those handlers also reply to messages that no demo route has sent. */
+  readonly demoReplies: boolean;
 }
 
 /**
@@ -38,7 +41,6 @@ export interface UserHandlersOptions {
  * for a service, since its sender would take that reply for the service's.
  */
 export class UserHandlers {
-  readonly #warned = new Set<HandlerName>();
   #hasWarnedOfStream = false;
   #announcedBits = 0;
   #spreading: Promise<unknown> | null = null;
@@ -76,32 +78,32 @@ export class UserHandlers {
     return this.#anyMemberHas("service", name);
   }
 
-  /** Returns a user's handler unchanged, and a handler of the demo that fails while a service has that handler. */
-  guard<Arguments extends unknown[], Reply>(
+  /** Returns a user's handler unchanged, and a handler of the demo that fails for messages that need a service. */
+  guard<Data, Context extends { readonly id: string }, Reply>(
     name: HandlerName,
-    handler: ((...args: Arguments) => Reply) | undefined,
-  ): ((...args: Arguments) => Reply) | undefined {
+    handler: ((data: Data, context: Context) => Reply) | undefined,
+  ): ((data: Data, context: Context) => Reply) | undefined {
     if (handler === undefined || !this.options.demoHandlers.includes(name)) return handler;
-    return (...args) => {
-      this.#checkNoMemberHas(name);
-      if (name === "onStream" || name === "onStreamBroadcast") this.#warnOfStream(name);
-      return handler(...args);
+    return (data, context) => {
+      const isOfDemoRoute = isDemoId(context.id);
+      const refusal = this.#refusalOf(name, isOfDemoRoute);
+      if (refusal !== null) throw new RelayError(new HedgerowError("no_handler", refusal));
+      if (!isOfDemoRoute && name.startsWith("onStream")) this.#warnOfStream(name);
+      return handler(data, context);
     };
   }
 
-  /** Throws a `RelayError` with `no_handler` if a service has a handler of this name. Warns once of one in the library. */
-  #checkNoMemberHas(name: HandlerName): void {
-    const { self, logger } = this.options;
-    if (this.isServed(name)) {
-      const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
-      const fix = "run the service beside each node";
-      throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));
-    }
-    if (this.#warned.has(name) || !this.#anyMemberHas("library", name)) return;
-    this.#warned.add(name);
-    const problem =
-      "this node gives a built-in reply to messages that a program with the library also handles";
-    logger.warn(`${problem}: start it with --passive, or stop it`, { handler: name });
+  /** Problem and fix of a message that the demo must not take; null if it may reply. */
+  #refusalOf(name: HandlerName, isOfDemoRoute: boolean): string | null {
+    const { self, demoReplies } = this.options;
+    const problem = `no service on ${self} has got the message`;
+    if (this.isServed(name))
+      return `${problem}, though the cluster has one with ${name}: run the service beside each node`;
+    if (isOfDemoRoute) return null;
+    if (this.#anyMemberHas("library", name))
+      return `${problem}, though a program with the library has ${name}: start this node with --passive, or stop it`;
+    if (demoReplies) return null;
+    return `${problem}: start the node with --attach and attach a service with ${name}, or let it discard messages with --demo-replies`;
   }
 
   /** The demo's reply to a message says what it is. A stream's sender may read no reply, and sees a normal end. */

@@ -47,6 +47,8 @@ export interface NodeConfig extends Handlers {
   readonly passive?: boolean | undefined;
   /** Names of the built-in demo handlers of `hedgerow serve`. Undefined in the library. */
   readonly demoHandlers?: readonly string[] | undefined;
+  /** Whether those handlers also reply to messages that no demo route has sent. Default false. */
+  readonly demoReplies?: boolean | undefined;
   /** Addresses to join through, in addition to the lock row's. */
   readonly join: readonly string[];
   /** undefined: ckit's ring, created at first use. */

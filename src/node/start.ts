@@ -68,7 +68,7 @@ export interface NodeParts {
 }
 
 /** Options that only `hedgerow serve` sets. */
-export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "stepRunner"> &
+export type ServeOptions = Pick<NodeConfig, "demoHandlers" | "demoReplies" | "stepRunner"> &
   Pick<NodeDependencies, "createAttachServer"> & {
     /** Called before the first attempt to start, and after each that the store has failed, with `waitForStore`. */
     readonly onStoreWait?: (hasFailed: boolean) => void;

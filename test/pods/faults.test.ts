@@ -5,10 +5,10 @@ import { backendsOf, silence } from "./cluster/network.ts";
 import { HEDGEROW_IMAGE } from "./images.ts";
 import { LANGUAGES, SERVICE_IMAGE, servicesOf, startClients, stopClients } from "./load.ts";
 import { checkLoad } from "./load-checks.ts";
-import { applyManifest, deployNodes, KUSTOMIZATION, GUIDE_IMAGES } from "./manual-steps.ts";
+import { applyManifest, deployNodes, WITH_DEMO_REPLIES, GUIDE_IMAGES } from "./manual-steps.ts";
 import { describeInPods } from "./scenario.ts";
 
-const ONE_NODE = `${KUSTOMIZATION}replicas: [{ name: hedgerow, count: 1 }]`;
+const ONE_NODE = `${WITH_DEMO_REPLIES}replicas: [{ name: hedgerow, count: 1 }]`;
 /** A client must not retry these calls once a node may have them. */
 const NOT_RETRIED = ["send", "broadcast", "publish"];
 /** The promised 10 s, and one period of the readiness probe. */

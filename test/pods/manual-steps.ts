@@ -9,6 +9,12 @@ import { bundle, imageOf, program } from "./images.ts";
 
 export const PAGE = "docs/operate/deploy.md";
 export const KUSTOMIZATION = blockWith(PAGE, "resources: [../postgres]");
+/** The same for the load of `startClients`, whose messages no service gets. */
+export const WITH_DEMO_REPLIES = `${KUSTOMIZATION}patches:
+  - target: { kind: Deployment }
+    patch: |-
+      - { op: add, path: /spec/template/spec/containers/0/env/-, value: { name: HEDGEROW_DEMO_REPLIES, value: "true" } }
+`;
 export const PORT_FORWARD = "kubectl -n my-namespace port-forward deployment/hedgerow 9090";
 /** Sets HEDGEROW_STORE, and checks it with `doctor`. */
 export const EXPORT_STORE = blockWith(PAGE, "export HEDGEROW_STORE");

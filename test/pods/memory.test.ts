@@ -2,7 +2,7 @@ import { expect } from "bun:test";
 import { join } from "node:path";
 import { startClients, stopClients } from "./load.ts";
 import { checkLoad } from "./load-checks.ts";
-import { deployNodes } from "./manual-steps.ts";
+import { deployNodes, WITH_DEMO_REPLIES } from "./manual-steps.ts";
 import { describeInPods } from "./scenario.ts";
 
 const LOAD = join(import.meta.dir, "services/memory-load.ts");
@@ -13,7 +13,7 @@ describeInPods("the manifest's memory limit", (scenario) => {
     "60 stalled clients that catch up and 294,000 idle watches kill no node, refusals name the limit, and locks stay held",
     async (namespace) => {
       const { cluster } = namespace;
-      await deployNodes(namespace);
+      await deployNodes(namespace, WITH_DEMO_REPLIES);
       await namespace.scale(1); // so the locks are renewed at the full node
       await startClients(namespace);
       const [pod] = await namespace.pods();

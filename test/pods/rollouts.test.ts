@@ -11,7 +11,7 @@ import {
   stopClients,
 } from "./load.ts";
 import { checkLoad, unreachedRunningMembers } from "./load-checks.ts";
-import { applyManifest, deployAttached, deployNodes } from "./manual-steps.ts";
+import { applyManifest, deployAttached, deployNodes, WITH_DEMO_REPLIES } from "./manual-steps.ts";
 import { describeInPods } from "./scenario.ts";
 
 const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
@@ -42,7 +42,7 @@ describeInPods("planned stops", (scenario) => {
   scenario(
     "with nodes in their own Deployment, three rollouts and scaling from 3 to 8 to 1 fail no call and lose no lock",
     async (namespace) => {
-      await deployNodes(namespace);
+      await deployNodes(namespace, WITH_DEMO_REPLIES);
       await startClients(namespace);
       await rollOutAndScaleBesideClients(namespace);
       expectUndisturbedLoad(namespace);

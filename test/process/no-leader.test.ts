@@ -211,7 +211,10 @@ async function callWithoutLeader(): Promise<void> {
   };
   // Handlers of the user's would turn off the replies of the other nodes.
   const demoHandlers = ["onSend", "onStream"];
-  await using node = await Hedgerow.startIsolable(options, {}, undefined, { demoHandlers });
+  await using node = await Hedgerow.startIsolable(options, {}, undefined, {
+    demoHandlers,
+    demoReplies: true,
+  });
   const client = createClient({ addresses: other.url });
   const endpoint = async (path: string) => {
     const { status, text } = await other.demo(path, "key value");

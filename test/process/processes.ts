@@ -154,8 +154,13 @@ export class Node {
       ],
       {
         cwd: this.folder,
-        // A variable, since the last release refuses unknown flags.
-        env: { ...process.env, ...(this.place.isOpen && { HEDGEROW_OPEN: "true" }), ...this.env },
+        // Variables, since the last release refuses unknown flags.
+        env: {
+          ...process.env,
+          HEDGEROW_DEMO_REPLIES: "true",
+          ...(this.place.isOpen && { HEDGEROW_OPEN: "true" }),
+          ...this.env,
+        },
         stdin: "ignore",
         stdout: "ignore",
         stderr: "pipe",

@@ -119,7 +119,8 @@ class Node:
 
     def start(self) -> None:
         with self._log.open("a") as log:
-            self._process = subprocess.Popen(self._command, stdout=log, stderr=log, env=_TOKEN_VARIABLES)
+            variables = {"HEDGEROW_DEMO_REPLIES": "true", **_TOKEN_VARIABLES}
+            self._process = subprocess.Popen(self._command, stdout=log, stderr=log, env=variables)
         try:
             until(self._is_ready)
         except BaseException:

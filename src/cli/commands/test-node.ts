@@ -21,6 +21,7 @@ const FLAGS = withoutVariables({
   ...SERVE_FLAGS,
   peerAddr: { ...SERVE_FLAGS.peerAddr, fallback: ANY_PORT },
   httpAddr: { ...SERVE_FLAGS.httpAddr, fallback: ANY_PORT },
+  demoReplies: { ...SERVE_FLAGS.demoReplies, fallback: "true" },
   logLevel: { ...SERVE_FLAGS.logLevel, fallback: "warn" },
   store: {
     ...values.optionalStoreUrl,

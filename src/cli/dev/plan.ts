@@ -99,6 +99,7 @@ export function serveArguments(node: PlannedNode, shared: SharedByNodes): string
     ...["--spill-memory", `${shared.spillMemory}`, "--spill-disk", `${shared.spillDisk}`],
     ...["--log-level", "warn", "--log-format", "pretty"],
     "--sqlite-on-share", // all nodes are on this machine
+    "--demo-replies",
     "--stop-with-stdin",
   ];
 }

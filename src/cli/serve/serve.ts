@@ -173,6 +173,7 @@ async function serve(
   const demoNames = Object.keys(demo).filter((name) => !(name in sidecar.handlers));
   const serveOptions = {
     demoHandlers: demoNames,
+    demoReplies: config.demoReplies,
     createAttachServer,
     needsShards: config.workers,
     stepRunner: sidecar.stepRunner,

@@ -9,6 +9,9 @@ export const ANY_PORTS = ["--peer-addr", "127.0.0.1:0", "--http-addr", "127.0.0.
 /** For a test that waits for a lease to expire. Such a test must allow for a leader that loses its lease. */
 export const SHORT_LEASE = ["--lease", "2s"];
 
+/** Lets a test send messages to nodes without a service. A variable, since the last release refuses unknown flags. */
+export const DEMO_REPLIES = { HEDGEROW_DEMO_REPLIES: "true" };
+
 /** A process that is killed when the test ends. */
 export function startProcess(...given: ConstructorParameters<typeof Process>): Process {
   const process = new Process(...given);
@@ -37,7 +40,7 @@ export async function serve(
   // Older releases choose a port for port 0 long before they listen, and any connection may take it meanwhile.
   const peerAddress = ["--peer-addr", `127.0.0.1:${freePort()}`];
   const argv = ["serve", ...ANY_PORTS, ...peerAddress, "--lease", "60s", ...flags];
-  const process = startProcess(argv, folder, env, program);
+  const process = startProcess(argv, folder, { ...DEMO_REPLIES, ...env }, program);
   const [, url = "", peer = ""] = await process.waitForOutput(
     /serving.*?(https?:[^\s"]+).*?peer\W+([^\s"]+)/,
   );

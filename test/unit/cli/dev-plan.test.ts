@@ -3,6 +3,9 @@ import { planNodes, serveArguments } from "../../../src/cli/dev/plan.ts";
 import { type Environment, flagName, resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 
+/** The flags of a node that take no value. */
+const SWITCHES = ["sqliteOnShare", "demoReplies"];
+
 const shared = {
   statePrefix: [],
   store: "sqlite:/tmp/x.db",
@@ -26,7 +29,7 @@ test.each([
       const argv = serveArguments(node, { ...settings, peerPort: 8080 });
       const given: Environment = Object.fromEntries(
         Object.keys(SERVE_FLAGS)
-          .filter((key) => argv.includes(flagName(key)))
+          .filter((key) => !SWITCHES.includes(key) && argv.includes(flagName(key)))
           .map((key) => [key, argv[argv.indexOf(flagName(key)) + 1]]),
       );
       expect(resolveFlags(SERVE_FLAGS, given, {})).toMatchObject({

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { runProgram } from "../../../src/cli/program.ts";
+import { connect } from "../../../src/client/index.ts";
 import { cliKit } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
@@ -51,6 +52,34 @@ realTimeTests(60_000)("a client command exits at once after its output", async (
     // main.ts ends a process with leaked handles after 3 s.
     expectWithin("the exit", stopwatch.read(), 2_500);
   });
+});
+
+test("serve acknowledges no message or stream that no service gets, but its demo routes reply at every node", async () => {
+  const folder = await testFolder();
+  const start = async () => {
+    const flags = [...ANY_PORTS, "--shards", "3", "--lease", "60s"];
+    const [, url = ""] = await startProcess(["serve", ...flags], folder).waitForOutput(
+      /serving.*?(http:\S+)/,
+    );
+    await until("the node is ready", async () => (await fetch(`${url}/readyz`)).ok);
+    return url;
+  };
+  for (const url of [await start(), await start()]) {
+    await using client = connect(url);
+    const refused = { code: "no_handler", message: expect.stringContaining("--attach") };
+    await expect(client.send("x")).rejects.toMatchObject(refused);
+    await expect(client.sendToOwner("k", "x")).rejects.toMatchObject(refused);
+    await expect(Array.fromAsync(client.streamToLeader(["x"]))).rejects.toMatchObject(refused);
+    const failures = [{ error: refused }, { error: refused }];
+    expect(await client.broadcast("x")).toMatchObject(failures);
+    expect(await Array.fromAsync(client.streamBroadcast(["x"]))).toMatchObject(failures);
+
+    const post = async (path: string) =>
+      (await fetch(`${url}${path}`, { method: "POST", body: "x" })).text();
+    expect(await post("/send")).toContain("received the message [x]");
+    expect((await post("/broadcast")).match(/received the broadcast message/g)).toHaveLength(2);
+    expect([await post("/streamsend"), await post("/streambroadcast")]).toEqual(["OK\n", "OK\n"]);
+  }
 });
 
 test("the demo endpoints reply in the node's name, and no level logs a value", async () => {

@@ -7,11 +7,11 @@ import { Story } from "../../simulation/scenarios/world.ts";
 const MEMBER = "10.0.0.9:8080";
 
 test.each([
-  ["a service", "refuses", { demoHandlers: [] }, "no_handler", 0],
-  ["the library", "warns once of", {}, "ok", 2],
+  ["a service", { demoHandlers: [] }],
+  ["the library", {}],
 ])(
-  "while %s has a handler, the demo %s only that kind of message or stream",
-  (_, __, options, code, warningCount) => {
+  "while %s has a handler, a node with demo replies refuses only that kind of message or stream",
+  (_, options) => {
     const warnings: string[] = [];
     const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
     const demo = demoHandlers({ hostname: "pod", address: () => "demo", clock: systemClock() });
@@ -25,7 +25,7 @@ test.each([
               onBroadcast: undefined,
               ...options,
             }
-          : { ...demo, logger, demoHandlers: Object.keys(demo) },
+          : { ...demo, logger, demoHandlers: Object.keys(demo), demoReplies: true },
     });
     const { messaging, streams } = story.settledLeader().core;
     const codes = () =>
@@ -37,13 +37,11 @@ test.each([
 
     const member = story.cluster.add(MEMBER);
     story.settledLeader();
-    expect([...codes(), ...codes()]).toEqual([code, code, code, code]);
+    expect([...codes(), ...codes()]).toEqual(Array(4).fill("no_handler"));
     const replies = story.value(
       Array.fromAsync(messaging.broadcast("x", { onlySendTo: [story.settledLeader().address] })),
     );
     expect(replies).toEqual([{ node: expect.any(String), data: expect.any(Uint8Array) }]);
-
-    expect(warnings.filter((each) => each.includes("built-in reply"))).toHaveLength(warningCount);
 
     expect(warnings.filter((each) => each.includes("discards its messages"))).toHaveLength(1);
 

@@ -25,7 +25,7 @@ export interface QueueFunction {
   readonly sqlName: string;
   readonly prefix: string;
   readonly isInSchema: boolean;
-  /** `outdated`: of 0.10.0. `broken`: it names a table that is gone, as after its schema was renamed. */
+  /** `outdated`: stored before 0.12.0. `broken`: it names a table that is gone, as after its schema was renamed. */
   readonly state: "current" | "outdated" | "broken";
   readonly comment: string | null;
   readonly isOwner: boolean;
@@ -113,7 +113,7 @@ export async function readQueueFunctions(
     if (body === null) return [];
     const isBroken = !row.inboxes.includes(body.inbox);
     if (!isBroken && body.inbox !== `${schema}."${name}"`) return [];
-    const state = isBroken ? "broken" : body.followsClock ? "current" : "outdated";
+    const state = isBroken ? "broken" : body.changesLastval ? "outdated" : "current";
     const mayReplace = row.isOwner && row.mayCreate;
     return [{ ...row, prefix: body.prefix, isInSchema: row.schema === schema, state, mayReplace }];
   });

@@ -37,33 +37,29 @@ const PREFIX_LINE = "actor_prefix CONSTANT text := %2$L;";
 
 /** A sequence below this number has not yet jumped to the clock, which passed it in 2005. */
 export const FIRST_CLOCK_SEQ = 2 ** 50;
-/** Microseconds by which the sequence may be behind the clock. */
-const MAX_SEQ_LAG = 60_000_000;
 
 /**
- * Keeps the sequence %3$L near the clock, since a logical replica gets the rows but not the sequence's value. The lock keeps
- * two callers from setting it back. The error releases that lock at once, and undoes no change of a sequence.
+ * Sets `call_seq` and the sequence %3$L to the next number. That number follows the clock, since a logical replica gets the
+ * rows but not the sequence's value. `nextval` would change the caller's `lastval()`, so a lock makes the step atomic. The
+ * error releases that lock at once, and undoes no change of a sequence or variable.
  */
-const ADVANCE_SEQUENCE = `IF nextval(%3$L) < ${MICROS} - ${MAX_SEQ_LAG} THEN
-  DECLARE
-    latest bigint;
-  BEGIN
-    PERFORM pg_advisory_xact_lock(${LOCK_CLASS}, %3$L::regclass::oid::integer);
-    latest := nextval(%3$L);
-    IF latest < ${MICROS} - ${MAX_SEQ_LAG} THEN
-      PERFORM setval(%3$L, greatest(${MICROS},
-        CASE WHEN latest < ${FIRST_CLOCK_SEQ} THEN (SELECT max(seq) FROM %1$s) END));
-    END IF;
-    RAISE SQLSTATE 'HG000';
-  EXCEPTION WHEN SQLSTATE 'HG000' THEN
-  END;
-END IF`;
+const ADVANCE_SEQUENCE = `BEGIN
+  PERFORM pg_advisory_xact_lock(${LOCK_CLASS}, %3$L::regclass::oid::integer);
+  call_seq := coalesce(pg_sequence_last_value(%3$L), 0);
+  IF call_seq < ${FIRST_CLOCK_SEQ} THEN
+    call_seq := (SELECT max(seq) FROM %1$s);
+  END IF;
+  call_seq := setval(%3$L, greatest(call_seq + 1, ${MICROS}));
+  RAISE SQLSTATE 'HG000';
+EXCEPTION WHEN SQLSTATE 'HG000' THEN
+END`;
 
 /** The key is stored as `toStored` would escape it. The type json, unlike jsonb, accepts all that a direct call does. */
 const FUNCTION_BODY = `
 DECLARE
   ${PREFIX_LINE}
   call_id uuid := gen_random_uuid();
+  call_seq bigint;
 BEGIN
   IF key IS NULL OR message IS NULL THEN
     RAISE invalid_parameter_value USING MESSAGE = 'hedgerow: the key or the message of a queued call is NULL: give both';
@@ -90,18 +86,24 @@ BEGIN
       'hedgerow: the message of a queued call is not valid JSON: give a text such as {"method":"start","args":[]}';
   END;
 ${indent(ADVANCE_SEQUENCE)};
-  INSERT INTO %1$s (id, key, message) VALUES (call_id, replace(key COLLATE "C", chr(1), chr(1) || chr(2)), message);
+  INSERT INTO %1$s (id, seq, key, message) VALUES (call_id, call_seq, replace(key COLLATE "C", chr(1), chr(1) || chr(2)), message);
+  /* Nodes and clients, also those of 0.11.0, find this function and its inbox by the next line.
+  INSERT INTO %1$s (id, key, message) */
   RETURN call_id;
 END`;
 
 /** What a function's body says; null if it is no function of an inbox. */
 export function parseFunctionBody(
   body: string,
-): { readonly prefix: string; readonly inbox: string; readonly followsClock: boolean } | null {
+): { readonly prefix: string; readonly inbox: string; readonly changesLastval: boolean } | null {
   const prefix = /actor_prefix CONSTANT text := E?'([^']+)';/.exec(body)?.[1];
   const inbox = /^ *INSERT INTO (.+) \(id, key, message\)/m.exec(body)?.[1];
   if (prefix === undefined || inbox === undefined) return null;
-  return { prefix: prefix.replaceAll("\\\\", "\\"), inbox, followsClock: body.includes("setval(") };
+  return {
+    prefix: prefix.replaceAll("\\\\", "\\"),
+    inbox,
+    changesLastval: !body.includes("call_seq"),
+  };
 }
 
 const CHECK = `IF owner IS NULL THEN
@@ -189,7 +191,7 @@ ${revokeOthers(
 )}`;
 
 const ADVANCE_NOW = `-- The first caller would otherwise read the whole table.
-EXECUTE 'DO ' || quote_literal(format($body$BEGIN
+EXECUTE 'DO ' || quote_literal(format($body$DECLARE call_seq bigint; BEGIN
 ${indent(ADVANCE_SEQUENCE)};
 END$body$, inbox, '', pg_get_serial_sequence(inbox, 'seq')))`;
 

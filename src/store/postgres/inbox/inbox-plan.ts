@@ -115,7 +115,7 @@ function staleFunctionGaps({ tables, table }: Catalog, found: QueueFunction): In
   const problem =
     state === "broken"
       ? `the function ${sqlName} queues calls in a table that is gone`
-      : `the function ${sqlName} is of 0.10.0, so a move to a logical replica can change the order of its calls`;
+      : `the function ${sqlName} is outdated, so its callers get a wrong lastval()`;
   const fix = `as an administrator, run the SQL of "hedgerow schema inbox ${prefix} ${sqlName}"`;
   // A broken function in another schema may belong to another stage, whose calls must not come here.
   const isOurs = state === "outdated" || isInSchema;

@@ -1,6 +1,5 @@
 // The SQL of `hedgerow schema inbox`, as an administrator runs it and a service calls its function.
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { connectorOf, standaloneLane } from "../../../../src/store/postgres/open.ts";
 import { findOwnerProblem } from "../../../../src/store/postgres/schema/object-owners.ts";
@@ -8,7 +7,6 @@ import { qualifyTables } from "../../../../src/store/postgres/schema/tables.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { INBOX, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
-import { ROOT } from "../../../repo/docs/manual.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 
@@ -132,20 +130,31 @@ describeWithPostgres("the SQL of an inbox", () => {
     expect(await rows()).toHaveLength(1);
   });
 
-  test("after a call, lastval() is wrong for the roles that the reference names, and currval() is right", async () => {
-    const { serviceRole, owner, service, createInbox, queue } = await inboxDatabase();
+  test("after an insert whose trigger queues a call, lastval() is the new row's id", async () => {
+    const { serviceRole, owner, service, createInbox } = await inboxDatabase();
+    await createInbox("orders/");
+    await owner(`CREATE TABLE public.orders (id serial); GRANT ALL ON public.orders, public.orders_id_seq TO ${serviceRole};
+      CREATE FUNCTION public.ship() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN PERFORM hedgerow.queue('orders/' || NEW.id, '{}'); RETURN NEW; END $$;
+      CREATE TRIGGER ship AFTER INSERT ON public.orders FOR EACH ROW EXECUTE FUNCTION public.ship()`);
+    for (const [index, session] of [owner, service].entries()) {
+      await session("INSERT INTO public.orders DEFAULT VALUES");
+      expect(await session("SELECT lastval()::integer AS id")).toEqual([{ id: index + 1 }]);
+    }
+  });
+
+  test("while the clock is behind the sequence, concurrent callers' calls keep their order", async () => {
+    const { owner, connect, createInbox, rows } = await inboxDatabase();
     await createInbox("subs/");
-    await owner(`CREATE SEQUENCE customers START 5000; GRANT USAGE ON customers TO ${serviceRole}`);
-    const idAfterCall = async (session: typeof owner, read: string) => {
-      await session("SELECT nextval('public.customers')");
-      await queue("subs/1", "{}", session);
-      return Number((await session(`SELECT ${read} AS id`))[0]?.id);
-    };
-    expect(await idAfterCall(owner, "currval('public.customers')")).toBe(5_000);
-    await expect(idAfterCall(service, "lastval()")).rejects.toThrow("permission denied");
-    expect(await idAfterCall(owner, "lastval()")).not.toBe(5_002);
-    const page = await Bun.file(join(ROOT, "docs/reference/cli.md")).text();
-    expect(page).toMatch(/`lastval\(\)` returns a wrong number/);
+    await owner(`SELECT setval('${INBOX}_seq_seq', ${(Date.now() + 3_600_000) * 1_000})`);
+    const keys = ["subs/a", "subs/b", "subs/c", "subs/d"];
+    const statement =
+      "SELECT count(hedgerow.queue($1, n::text)) FROM generate_series(0, 1999) AS n";
+    await Promise.all(keys.map((key) => connect()(statement, [key])));
+    const stored = await rows();
+    expect(new Set(stored.map(({ seq }) => seq)).size).toBe(8_000);
+    for (const calls of Map.groupBy(stored, ({ key }) => key).values())
+      expect(calls.every(({ message }, index) => message === `${index}`)).toBeTrue();
   });
 
   test("a call that sets the sequence keeps no other caller waiting", async () => {

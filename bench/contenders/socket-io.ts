@@ -29,7 +29,7 @@ export interface SocketIoJob {
 const TEXT = "x".repeat(64);
 
 const ADAPTERS = {
-  hedgerow: async (url: string) => createAdapter(connect(url)),
+  hedgerow: async (url: string) => createAdapter(connect(url), { prefix: "bench" }),
   redis: async (url: string) =>
     redisAdapter(await createClient({ url }).connect(), await createClient({ url }).connect()),
   async postgres(url: string) {

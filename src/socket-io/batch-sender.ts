@@ -76,15 +76,15 @@ export class BatchSender {
     this.#sendSoon();
   }
 
-  /** Publishes the queued lines for at most this time, and fails the rest. */
-  async flush(graceMs: number): Promise<void> {
+  /** Publishes the queued lines for at most this time, and fails the rest. Returns their error, or null. */
+  async flush(graceMs: number): Promise<HedgerowError | null> {
     // A server that has never published needs no farewell.
     if (!this.#isSending && this.#queue.every(({ events }) => events === 0)) {
       while (this.#queue.length > 0) this.#take();
-      return;
+      return null;
     }
     await this.#idle.wait(graceMs);
-    if (!this.#isSending && this.#queue.length === 0) return;
+    if (!this.#isSending && this.#queue.length === 0) return null;
     const error = new HedgerowError(
       "stopped",
       "the server has closed with unsent events: check the nodes and the token",
@@ -92,6 +92,7 @@ export class BatchSender {
     this.#abandoned.abort(error);
     this.#abandoned = new AbortController();
     while (this.#queue.length > 0) this.onFailed(error, this.#take().events);
+    return error;
   }
 
   #sendSoon(): void {

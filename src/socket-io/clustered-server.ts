@@ -78,6 +78,10 @@ export class ClusteredServer {
       );
   }
 
+  takeLossError(): HedgerowError | null {
+    return this.#topics.takeLossError();
+  }
+
   /** Returns the error of a message that was not queued, or null. */
   send(message: ServerMessage): unknown {
     const { nsp, type } = message;
@@ -102,8 +106,7 @@ export class ClusteredServer {
     const error = this.send({ ...message, data: { ...message.data, requestId, asksAll: true } });
     void roster.respondersIn(nsp, error === null ? timeoutMs / 2 : 0).then((servers) => {
       if (error !== null) return request.settle(HedgerowError.from(error));
-      if (!roster.hasGreeted)
-        this.#log.warn("no node has responded yet, so a request covers only this server");
+      if (roster.isCutOff) return request.settle(cutOffError());
       request.expect(servers, (server) => roster.has(nsp, server));
     });
   }
@@ -129,7 +132,7 @@ export class ClusteredServer {
         onSubscribed: () => {
           if (this.namespaces.hasSockets) this.#reportGap("the subscription began late");
         },
-        onEcho: () => roster.onGreetingReturned(),
+        onEcho: () => roster.onEcho(),
       },
       {
         onMessage: (sender, response) => this.#takeResponse(sender, response),
@@ -220,6 +223,12 @@ export class ClusteredServer {
       this.#log.error("onGap has failed", error);
     }
   }
+}
+
+function cutOffError(): HedgerowError {
+  const problem = "no node carries this server's messages, so it cannot ask the other servers";
+  const fix = "check the nodes and the token, or ask only this server with io.local";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
 function responseError(cause: unknown): HedgerowError {

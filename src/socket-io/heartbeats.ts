@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../runtime/runtime.ts";
 import { MESSAGE_TYPE, type ServerMessage } from "./server-messages.ts";
 import { SpacedCall } from "./spaced-call.ts";
 
-const HEARTBEAT_INTERVAL_MS = 5_000;
+export const HEARTBEAT_INTERVAL_MS = 5_000;
 /** After a gap, each server greets all others. A heartbeat for each greeting would flood the topic, and cause the next gap. */
 const MIN_HEARTBEAT_INTERVAL_MS = 250;
 

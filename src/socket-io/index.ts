@@ -3,6 +3,7 @@ import type { Adapter } from "socket.io-adapter";
 import { usageError } from "../errors.ts";
 import { type AdapterOptions, settingsOf, type TopicClient } from "./adapter-options.ts";
 import { ClusteredServer } from "./clustered-server.ts";
+import { failCloseAfterLoss } from "./failing-close.ts";
 import { NamespaceAdapter } from "./namespace-adapter.ts";
 
 export type { AdapterOptions };
@@ -12,11 +13,11 @@ export type { AdapterOptions };
  * also starts while the nodes are down. Await `io.close()` before you close the client. Throws `invalid_argument`.
  *
  * @example
- * const io = new Server(3000, { adapter: createAdapter(connect("http://127.0.0.1:9090")) });
+ * const io = new Server(3000, { adapter: createAdapter(connect("http://127.0.0.1:9090"), { prefix: "chat" }) });
  */
 export function createAdapter(
   cluster: TopicClient,
-  options: AdapterOptions = {},
+  options: AdapterOptions,
 ): (namespace: Adapter["nsp"]) => Adapter {
   const settings = settingsOf(cluster, options);
   const servers = new WeakMap<object, ClusteredServer>();
@@ -27,6 +28,11 @@ export function createAdapter(
       throw usageError(`${problem}: remove that option of the server`);
     }
     let server = servers.get(namespace.server);
+    if (server === undefined && settings.emitOnly)
+      failCloseAfterLoss(
+        namespace.server,
+        () => servers.get(namespace.server)?.takeLossError() ?? null,
+      );
     // A namespace that a listener creates during `io.close()` must not start the server again.
     if (server === undefined || (server.isClosed && namespace.name === "/")) {
       server = new ClusteredServer(settings);

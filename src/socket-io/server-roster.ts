@@ -1,10 +1,13 @@
 import { ConditionVariable } from "../concurrency/condition-variable.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
+import { HEARTBEAT_INTERVAL_MS } from "./heartbeats.ts";
 import { MESSAGE_TYPE, type ServerMessage, WHOLE_SERVER } from "./server-messages.ts";
 
 const SWEEP_INTERVAL_MS = 1_000;
 /** Silence is counted in sweeps. By the clock, a process that was blocked would forget all servers before it reads their heartbeats. */
 const MAX_SILENT_SWEEPS = 10;
+/** After this many sweeps a heartbeat is overdue. */
+const OVERDUE_SWEEPS = HEARTBEAT_INTERVAL_MS / SWEEP_INTERVAL_MS + 1;
 /** Time for the responses to a greeting. A server may hold its heartbeat back for 250 ms. */
 const ROLL_CALL_MS = 500;
 /** If no node has taken the greeting by then, requests no longer wait for the roll call. */
@@ -27,8 +30,10 @@ export class ServerRoster {
   #rollCall: Timer | null = null;
   #sweep: Timer;
   #hasGreeted = false;
-  /** Whether silence has removed a server since the last roll call began. */
-  #hasRemovedSilent = false;
+  /** Sweeps since the topic's last message, also one of this server. */
+  #topicSilentSweeps = 0;
+  /** Whether heartbeats were missing since the last roll call began. */
+  #hasMissedHeartbeats = false;
 
   /** `onRemoved` is called when a server has left a namespace, or has ended. */
   constructor(
@@ -40,26 +45,28 @@ export class ServerRoster {
     this.#sweep = this.#scheduleSweep();
   }
 
-  /** Whether the last roll call's greeting has returned from the topic. */
-  get hasGreeted(): boolean {
-    return this.#hasGreeted;
+  /** Whether the roster may lack servers, since this server's own greeting or heartbeats have not returned from the topic. */
+  get isCutOff(): boolean {
+    return !this.#hasGreeted || this.#topicSilentSweeps > OVERDUE_SWEEPS;
   }
 
-  onGreetingReturned(): void {
+  onEcho(): void {
+    this.#onTopicHeard();
     if (!this.#hasGreeted) this.#endRollCallAfter(ROLL_CALL_MS);
     this.#hasGreeted = true;
   }
 
-  /** Begins another roll call if servers were removed for their silence, since the gap may have hidden their heartbeats. */
+  /** Begins another roll call if heartbeats were missing, since the gap may have hidden them. */
   onGreetingAfterGap(): void {
-    if (!this.#hasRemovedSilent) return;
-    this.#hasRemovedSilent = false;
+    if (!this.#hasMissedHeartbeats) return;
+    this.#hasMissedHeartbeats = false;
     this.#hasGreeted = false;
     this.#endRollCallAfter(MAX_ROLL_CALL_MS);
   }
 
   /** Each message is a sign of life, since 0.10.0 sends no heartbeat soon after a request. */
   onMessage(server: string, { nsp, type }: ServerMessage): void {
+    this.#onTopicHeard();
     const entry = this.#servers.get(nsp)?.get(server);
     if (type === MESSAGE_TYPE.closeNotice) this.#remove(nsp, server);
     else if (entry !== undefined) entry.silentSweeps = 0;
@@ -94,6 +101,15 @@ export class ServerRoster {
     this.#rollCall?.cancel();
   }
 
+  /** After an outage, each server gets the whole time for its next heartbeat. */
+  #onTopicHeard(): void {
+    if (this.#topicSilentSweeps > OVERDUE_SWEEPS) {
+      for (const entries of this.#servers.values())
+        for (const entry of entries.values()) entry.silentSweeps = 0;
+    }
+    this.#topicSilentSweeps = 0;
+  }
+
   #endRollCallAfter(ms: number): void {
     this.#rollCall?.cancel();
     this.#rollCall = this.clock.schedule(ROLL_CALL_STEP_MS, () => {
@@ -106,10 +122,13 @@ export class ServerRoster {
   #scheduleSweep(): Timer {
     return this.clock.schedule(SWEEP_INTERVAL_MS, () => {
       this.#sweep = this.#scheduleSweep();
+      if (++this.#topicSilentSweeps > OVERDUE_SWEEPS) this.#hasMissedHeartbeats = true;
       for (const [nsp, entries] of this.#servers) {
         for (const [server, entry] of entries) {
           if (++entry.silentSweeps <= MAX_SILENT_SWEEPS) continue;
-          this.#hasRemovedSilent = true;
+          // The server may still run, unless the topic has carried a message after that server's heartbeat was due.
+          if (entry.silentSweeps - this.#topicSilentSweeps < OVERDUE_SWEEPS) continue;
+          this.#hasMissedHeartbeats = true;
           this.#remove(nsp, server);
         }
       }

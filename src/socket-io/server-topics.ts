@@ -32,6 +32,8 @@ export class ServerTopics {
   /** A notice that fails waits for the next message. Otherwise a refused notice would be retried without a pause. */
   #hasSentSinceNotice = false;
   #noticeRetry: Timer | null = null;
+  /** The error of the first event that may be lost. */
+  #lossCause: HedgerowError | null = null;
 
   constructor(
     private readonly settings: AdapterSettings,
@@ -85,7 +87,18 @@ export class ServerTopics {
   /** Publishes the queued messages for at most this time, and fails the rest. */
   async flush(graceMs: number): Promise<void> {
     if (this.#owesLossNotice) this.#queueLossNotice();
-    await this.#sender.flush(graceMs);
+    const error = await this.#sender.flush(graceMs);
+    this.#lossCause ??= error;
+  }
+
+  /** Returns the error of the events that may have been lost since the last call, or null. */
+  takeLossError(): HedgerowError | null {
+    const cause = this.#lossCause;
+    if (cause === null) return null;
+    this.#lossCause = null;
+    return new HedgerowError(cause.code, `events may not have been sent: ${cause.message}`, {
+      cause,
+    });
   }
 
   #responsesTopicOf(serverId: string): string {
@@ -102,6 +115,7 @@ export class ServerTopics {
   #onPublishFailed(error: unknown, events: number): void {
     this.log.warn("a publish has failed, so other servers may miss events", errorFields(error));
     if (events === 0) return;
+    this.#lossCause ??= HedgerowError.from(error);
     this.#owesLossNotice = true;
     if (this.#hasSentSinceNotice) this.#queueLossNotice();
     else if (!HedgerowError.is(error, "stopped")) this.#scheduleNoticeRetry();

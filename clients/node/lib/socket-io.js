@@ -159,9 +159,6 @@ var NUMBERS = { SIGTERM: 15, SIGINT: 2, SIGHUP: 1 };
 var STOP_SIGNALS = Object.keys(NUMBERS);
 
 // src/runtime/value-kinds.ts
-function isObject(given) {
-  return typeof given === "object" && given !== null && !Array.isArray(given);
-}
 function isBytes(given) {
   return ArrayBuffer.isView(given) && Reflect.get(given, Symbol.toStringTag) === "Uint8Array";
 }
@@ -409,10 +406,13 @@ var RULES = {
 function settingsOf(cluster, options) {
   if (typeof cluster?.publish !== "function" || typeof cluster.subscribe !== "function")
     throw usageError(`createAdapter: cluster is ${kindOf(cluster)}: give the result of connect`);
-  if (!isObject(options))
-    throw usageError(`createAdapter: options are ${kindOf(options)}: give an object`);
+  if (options?.prefix === undefined) {
+    const problem = "createAdapter: without a prefix, applications would share their rooms";
+    const fix = 'give a name, as in { prefix: "chat" }; an application that has run without one needs "socket.io"';
+    throw usageError(`${problem}: ${fix}`);
+  }
   checkAll("createAdapter", "", RULES, options);
-  const { prefix = "socket.io", onGap, emitOnly = false } = options;
+  const { prefix, onGap, emitOnly = false } = options;
   if (emitOnly && onGap !== undefined)
     throw usageError("createAdapter: a process with emitOnly gets no events and no gaps: remove onGap");
   const logger = guardedLogger(options.logger ?? stderrLogger, stderrLogger);
@@ -652,16 +652,17 @@ class BatchSender {
     if (!this.#isSending && this.#queue.every(({ events }) => events === 0)) {
       while (this.#queue.length > 0)
         this.#take();
-      return;
+      return null;
     }
     await this.#idle.wait(graceMs);
     if (!this.#isSending && this.#queue.length === 0)
-      return;
+      return null;
     const error = new HedgerowError("stopped", "the server has closed with unsent events: check the nodes and the token");
     this.#abandoned.abort(error);
     this.#abandoned = new AbortController;
     while (this.#queue.length > 0)
       this.onFailed(error, this.#take().events);
+    return error;
   }
   #sendSoon() {
     if (this.#isSending || this.#isPaused)
@@ -1028,6 +1029,7 @@ class PendingRequest {
 // src/socket-io/server-roster.ts
 var SWEEP_INTERVAL_MS = 1000;
 var MAX_SILENT_SWEEPS = 10;
+var OVERDUE_SWEEPS = HEARTBEAT_INTERVAL_MS / SWEEP_INTERVAL_MS + 1;
 var ROLL_CALL_MS = 500;
 var MAX_ROLL_CALL_MS = 5000;
 var ROLL_CALL_STEP_MS = 100;
@@ -1040,7 +1042,8 @@ class ServerRoster {
   #rollCall = null;
   #sweep;
   #hasGreeted = false;
-  #hasRemovedSilent = false;
+  #topicSilentSweeps = 0;
+  #hasMissedHeartbeats = false;
   constructor(clock, onRemoved) {
     this.clock = clock;
     this.onRemoved = onRemoved;
@@ -1048,22 +1051,24 @@ class ServerRoster {
     this.#endRollCallAfter(MAX_ROLL_CALL_MS);
     this.#sweep = this.#scheduleSweep();
   }
-  get hasGreeted() {
-    return this.#hasGreeted;
+  get isCutOff() {
+    return !this.#hasGreeted || this.#topicSilentSweeps > OVERDUE_SWEEPS;
   }
-  onGreetingReturned() {
+  onEcho() {
+    this.#onTopicHeard();
     if (!this.#hasGreeted)
       this.#endRollCallAfter(ROLL_CALL_MS);
     this.#hasGreeted = true;
   }
   onGreetingAfterGap() {
-    if (!this.#hasRemovedSilent)
+    if (!this.#hasMissedHeartbeats)
       return;
-    this.#hasRemovedSilent = false;
+    this.#hasMissedHeartbeats = false;
     this.#hasGreeted = false;
     this.#endRollCallAfter(MAX_ROLL_CALL_MS);
   }
   onMessage(server, { nsp, type }) {
+    this.#onTopicHeard();
     const entry = this.#servers.get(nsp)?.get(server);
     if (type === MESSAGE_TYPE.closeNotice)
       this.#remove(nsp, server);
@@ -1092,6 +1097,14 @@ class ServerRoster {
     this.#sweep.cancel();
     this.#rollCall?.cancel();
   }
+  #onTopicHeard() {
+    if (this.#topicSilentSweeps > OVERDUE_SWEEPS) {
+      for (const entries of this.#servers.values())
+        for (const entry of entries.values())
+          entry.silentSweeps = 0;
+    }
+    this.#topicSilentSweeps = 0;
+  }
   #endRollCallAfter(ms) {
     this.#rollCall?.cancel();
     this.#rollCall = this.clock.schedule(ROLL_CALL_STEP_MS, () => {
@@ -1104,11 +1117,15 @@ class ServerRoster {
   #scheduleSweep() {
     return this.clock.schedule(SWEEP_INTERVAL_MS, () => {
       this.#sweep = this.#scheduleSweep();
+      if (++this.#topicSilentSweeps > OVERDUE_SWEEPS)
+        this.#hasMissedHeartbeats = true;
       for (const [nsp, entries] of this.#servers) {
         for (const [server, entry] of entries) {
           if (++entry.silentSweeps <= MAX_SILENT_SWEEPS)
             continue;
-          this.#hasRemovedSilent = true;
+          if (entry.silentSweeps - this.#topicSilentSweeps < OVERDUE_SWEEPS)
+            continue;
+          this.#hasMissedHeartbeats = true;
           this.#remove(nsp, server);
         }
       }
@@ -1175,6 +1192,7 @@ class ServerTopics {
   #owesLossNotice = false;
   #hasSentSinceNotice = false;
   #noticeRetry = null;
+  #lossCause = null;
   constructor(settings, log) {
     this.settings = settings;
     this.log = log;
@@ -1216,7 +1234,17 @@ class ServerTopics {
   async flush(graceMs) {
     if (this.#owesLossNotice)
       this.#queueLossNotice();
-    await this.#sender.flush(graceMs);
+    const error = await this.#sender.flush(graceMs);
+    this.#lossCause ??= error;
+  }
+  takeLossError() {
+    const cause = this.#lossCause;
+    if (cause === null)
+      return null;
+    this.#lossCause = null;
+    return new HedgerowError(cause.code, `events may not have been sent: ${cause.message}`, {
+      cause
+    });
   }
   #responsesTopicOf(serverId) {
     return `${this.settings.prefix}/responses/${serverId}`;
@@ -1233,6 +1261,7 @@ class ServerTopics {
     this.log.warn("a publish has failed, so other servers may miss events", errorFields(error));
     if (events === 0)
       return;
+    this.#lossCause ??= HedgerowError.from(error);
     this.#owesLossNotice = true;
     if (this.#hasSentSinceNotice)
       this.#queueLossNotice();
@@ -1368,6 +1397,9 @@ class ClusteredServer {
     if (this.settings.emitOnly)
       this.#log.warn("a socket has connected, and gets no events of other servers: remove emitOnly");
   }
+  takeLossError() {
+    return this.#topics.takeLossError();
+  }
   send(message) {
     const { nsp, type } = message;
     const isEvent = type !== MESSAGE_TYPE.fetchSockets && type !== MESSAGE_TYPE.greeting;
@@ -1392,8 +1424,8 @@ class ClusteredServer {
     roster.respondersIn(nsp, error === null ? timeoutMs / 2 : 0).then((servers) => {
       if (error !== null)
         return request.settle(HedgerowError.from(error));
-      if (!roster.hasGreeted)
-        this.#log.warn("no node has responded yet, so a request covers only this server");
+      if (roster.isCutOff)
+        return request.settle(cutOffError());
       request.expect(servers, (server) => roster.has(nsp, server));
     });
   }
@@ -1419,7 +1451,7 @@ class ClusteredServer {
         if (this.namespaces.hasSockets)
           this.#reportGap("the subscription began late");
       },
-      onEcho: () => roster.onGreetingReturned()
+      onEcho: () => roster.onEcho()
     }, {
       onMessage: (sender, response) => this.#takeResponse(sender, response),
       onGap: () => {
@@ -1505,6 +1537,11 @@ class ClusteredServer {
     }
   }
 }
+function cutOffError() {
+  const problem = "no node carries this server's messages, so it cannot ask the other servers";
+  const fix = "check the nodes and the token, or ask only this server with io.local";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
+}
 function responseError(cause) {
   const { code, message } = HedgerowError.from(cause);
   if (code !== "too_large")
@@ -1512,6 +1549,19 @@ function responseError(cause) {
   const problem = `a server's response exceeds the limit of ${MAX_LINE_BYTES / 2 ** 20} MiB`;
   const fix = "fetch fewer sockets at once, as with io.in(room), or acknowledge with less data";
   return new HedgerowError(code, `${problem}: ${fix}`);
+}
+
+// src/socket-io/failing-close.ts
+function failCloseAfterLoss(io, takeLossError) {
+  const close = io.close.bind(io);
+  io.close = async (callback) => {
+    if (callback !== undefined)
+      return await close((error) => callback(takeLossError() ?? error));
+    await close();
+    const error = takeLossError();
+    if (error !== null)
+      throw error;
+  };
 }
 
 // src/socket-io/namespace-adapter.ts
@@ -1608,7 +1658,7 @@ class NamespaceAdapter extends BaseAdapter {
 }
 
 // src/socket-io/index.ts
-function createAdapter(cluster, options = {}) {
+function createAdapter(cluster, options) {
   const settings = settingsOf(cluster, options);
   const servers = new WeakMap;
   return function adapterOf(namespace) {
@@ -1617,6 +1667,8 @@ function createAdapter(cluster, options = {}) {
       throw usageError(`${problem}: remove that option of the server`);
     }
     let server = servers.get(namespace.server);
+    if (server === undefined && settings.emitOnly)
+      failCloseAfterLoss(namespace.server, () => servers.get(namespace.server)?.takeLossError() ?? null);
     if (server === undefined || server.isClosed && namespace.name === "/") {
       server = new ClusteredServer(settings);
       servers.set(namespace.server, server);

@@ -305,6 +305,11 @@ def test_mistakes_fail_at_once_and_name_the_fix(new_layer: NewLayer) -> None:
         asyncio.run(layer.group_send("room", {}))
 
 
+def test_a_layer_without_a_prefix_is_refused_and_names_the_former_default() -> None:
+    with pytest.raises(TypeError, match='a project that has run without one needs "channels"'):
+        HedgerowChannelLayer("http://127.0.0.1:9090")
+
+
 def test_the_layer_has_the_errors_and_the_expiry_of_the_specification(new_layer: NewLayer) -> None:
     layer = new_layer()
     channel = join(layer, "room")

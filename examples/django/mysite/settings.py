@@ -8,7 +8,7 @@ INSTALLED_APPS = [
     "shop",
 ]
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ.get("PGDATABASE", "shop")}}
-CHANNEL_LAYERS = {"default": {"BACKEND": "hedgerow.django.channels.ChannelLayer"}}
+CHANNEL_LAYERS = {"default": {"BACKEND": "hedgerow.django.channels.ChannelLayer", "CONFIG": {"prefix": "shop"}}}
 
 SECRET_KEY = os.environ.get("SECRET_KEY", "only for development")
 ALLOWED_HOSTS = ["*"]

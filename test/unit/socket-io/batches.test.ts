@@ -15,7 +15,7 @@ const partOf = (sender: string, index: number): BatchPart => ({ sender, index, c
 function newSender() {
   const [clock, publish, onFailed] = [new ManualClock(), mock(async () => {}), mock()];
   const cluster: TopicClient = { publish, subscribe: mock() };
-  const settings = { ...settingsOf(cluster, {}), clock };
+  const settings = { ...settingsOf(cluster, { prefix: "socket.io" }), clock };
   return {
     clock,
     publish,

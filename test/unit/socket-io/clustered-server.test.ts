@@ -19,7 +19,7 @@ async function startServer() {
   const onGap = mock(() => {
     server.request({ nsp: "/", type: MESSAGE_TYPE.fetchSockets }, 5_000, { onResponses });
   });
-  const settings = settingsOf(cluster as TopicClient, { logger: silentLogger, onGap });
+  const settings = settingsOf(cluster as TopicClient, { prefix: "a", logger: silentLogger, onGap });
   const server = new ClusteredServer({ ...settings, clock });
   const receive = (type: ServerMessage["type"]) => {
     const [data] = splitBatch("s".repeat(26), Buffer.from(JSON.stringify({ nsp: "/", type })));
@@ -40,10 +40,23 @@ async function startServer() {
   return { clock, server, onResponses, receive, receiveHeartbeat, receiveGap };
 }
 
-test("after an outage in which a server has forgotten the others, a request of its onGap awaits them", async () => {
-  const { clock, server, onResponses, receiveHeartbeat, receiveGap } = await startServer();
+test("during an outage a request fails, also one that began before the other server fell silent for 10 s", async () => {
+  const { clock, server, onResponses } = await startServer();
+  const request = async (timeoutMs: number) => {
+    server.request({ nsp: "/", type: MESSAGE_TYPE.fetchSockets }, timeoutMs, { onResponses });
+    await Promise.resolve(); // too short for the topic
+  };
+  await request(20_000);
+  clock.pass(15_000);
+  expect(onResponses).not.toHaveBeenCalled();
+  await request(5_000);
+  clock.pass(5_000);
+  expect(onResponses.mock.calls.map(([error]) => error?.code)).toEqual(["unavailable", "timeout"]);
+});
+
+test("after a long outage, a request of the server's onGap awaits the other servers", async () => {
+  const { clock, onResponses, receiveHeartbeat, receiveGap } = await startServer();
   clock.pass(10_000);
-  expect(server.serverCount("/")).toBe(1);
   await receiveGap();
   await receiveHeartbeat();
   clock.pass(2_500);

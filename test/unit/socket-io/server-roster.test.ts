@@ -16,7 +16,7 @@ test("a request during the roll call awaits the servers that run, but none that 
   const { clock, roster } = newRoster();
   const responders = roster.respondersIn("/", 2_500);
   clock.pass(1_000);
-  roster.onGreetingReturned();
+  roster.onEcho();
   roster.onMessage("starting", GREETING);
   clock.pass(499);
   await Bun.sleep(0);
@@ -38,7 +38,7 @@ test.each<[string, (roster: ServerRoster, clock: ManualClock) => void]>([
   [
     "is blocked during the roll call",
     (roster, clock) => {
-      roster.onGreetingReturned();
+      roster.onEcho();
       clock.block(1_000);
     },
   ],
@@ -46,7 +46,7 @@ test.each<[string, (roster: ServerRoster, clock: ManualClock) => void]>([
     "reaches its first node late",
     (roster, clock) => {
       clock.pass(8_000);
-      roster.onGreetingReturned();
+      roster.onEcho();
     },
   ],
 ])("if a process %s, its request still awaits the servers that run", async (_, begin) => {
@@ -54,7 +54,7 @@ test.each<[string, (roster: ServerRoster, clock: ManualClock) => void]>([
   begin(roster, clock);
   const responders = roster.respondersIn("/", 2_500);
   await Bun.sleep(0);
-  roster.onGreetingReturned();
+  roster.onEcho();
   roster.onMessage("running", HEARTBEAT);
   clock.pass(500);
   expect(await responders).toEqual(["running"]);
@@ -64,7 +64,10 @@ test("a server is removed after 10 s of silence, but not after a block of this p
   const { clock, roster, onRemoved } = newRoster();
   roster.onMessage("other", HEARTBEAT);
   clock.block(60_000);
-  clock.pass(9_000);
+  clock.pass(4_000);
+  roster.onEcho();
+  clock.pass(5_000);
+  roster.onEcho();
   expect(onRemoved).not.toHaveBeenCalled();
   clock.pass(1_000);
   expect(onRemoved.mock.calls).toEqual([["other"]]);

@@ -21,7 +21,10 @@ function partsOf(packet: string): { gap: boolean; data: Buffer | undefined }[] {
 }
 
 function topicsOn(cluster: object, clock = new ManualClock()): ServerTopics {
-  const settings = { ...settingsOf(cluster as TopicClient, { logger: silentLogger }), clock };
+  const settings = {
+    ...settingsOf(cluster as TopicClient, { prefix: "socket.io", logger: silentLogger }),
+    clock,
+  };
   return new ServerTopics(settings, new AdapterLog(settings));
 }
 

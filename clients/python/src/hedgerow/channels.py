@@ -4,7 +4,7 @@ Example:
     CHANNEL_LAYERS = {
         "default": {
             "BACKEND": "hedgerow.channels.HedgerowChannelLayer",
-            "CONFIG": {"addresses": "http://127.0.0.1:9090"},
+            "CONFIG": {"addresses": "http://127.0.0.1:9090", "prefix": "chat"},
         }
     }
 """
@@ -50,7 +50,11 @@ class HedgerowChannelLayer:
     group_expiry = 2**31 - 1
     """A membership lasts as long as its consumer. Channels' specification asks for seconds, and these are 68 years."""
 
-    def __init__(self, addresses: str | Iterable[str] = (), *, prefix: str = "channels", **options: Any) -> None:
+    def __init__(self, addresses: str | Iterable[str] = (), *, prefix: str | None = None, **options: Any) -> None:
+        if prefix is None:
+            problem = "without a prefix, the channel layers of different projects would share their groups"
+            fix = 'add one to CONFIG, as in {"prefix": "shop"}; a project that has run without one needs "channels"'
+            raise TypeError(f"{problem}: {fix}")
         _check_name("prefix", prefix)
         if prefix.endswith("/"):
             raise ValueError(f"the prefix {prefix!r} ends with a slash: remove it")

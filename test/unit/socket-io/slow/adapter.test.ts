@@ -1,7 +1,9 @@
 // Real Socket.IO servers and clients, with a real node.
 import { expect, mock, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { createServer } from "node:http";
 import { Server } from "socket.io";
+import { silentLogger } from "../../../../src/client/node.ts";
 import type { TopicClient } from "../../../../src/socket-io/adapter-options.ts";
 import { splitBatch } from "../../../../src/socket-io/batch-parts.ts";
 import { type AdapterOptions, createAdapter } from "../../../../src/socket-io/index.ts";
@@ -12,7 +14,10 @@ import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 import { clientOf, LONG_MS, Pod, startNode } from "./pods.ts";
 
-async function twoPods(cluster?: TopicClient, options?: AdapterOptions): Promise<[Pod, Pod]> {
+async function twoPods(
+  cluster?: TopicClient,
+  options?: Partial<AdapterOptions>,
+): Promise<[Pod, Pod]> {
   const url = cluster ? "" : await startNode();
   const [a, b] = [0, 1].map(() => Pod.on(cluster ?? clientOf(url), options)) as [Pod, Pod];
   await Promise.all([a.untilServers(2), b.untilServers(2)]);
@@ -89,6 +94,34 @@ test("while the node is down, a server serves its own sockets, and later connect
   await proxy.accept();
   await until(() => far.events.length === 1 && a.gaps > 0);
   await a.untilServers(3);
+});
+
+test("a server that has never reached a node fails fetchSockets, and does not return only its own sockets", async () => {
+  const pod = Pod.on(clientOf(`http://127.0.0.1:${freePort()}`));
+  await pod.join();
+  expect(await failureOf(pod.io.timeout(1_000).fetchSockets())).toMatchObject({
+    code: "unavailable",
+  });
+  expect(await pod.io.local.fetchSockets()).toHaveLength(1);
+});
+
+test("if no node takes the event of a worker with emitOnly, its close fails", async () => {
+  const cluster = clientOf(`http://127.0.0.1:${freePort()}`, { timeoutMs: 200 });
+  const emit = () => {
+    const adapter = createAdapter(cluster, {
+      prefix: "chat",
+      emitOnly: true,
+      logger: silentLogger,
+    });
+    const io = new Server(createServer(), { adapter });
+    io.emit("report", "ready");
+    return io;
+  };
+  const problem = "events may not have been sent";
+  await expect(emit().close()).rejects.toThrow(problem);
+  const callback = mock();
+  await emit().close(callback);
+  expect(callback.mock.calls).toMatchObject([[{ message: expect.stringContaining(problem) }]]);
 });
 
 test("nothing is published before a node has confirmed both subscriptions", async () => {
@@ -262,10 +295,15 @@ test("a process with emitOnly subscribes only for a request, and warns of a sock
 
 test("a wrong argument throws at once, and names the fix", () => {
   const cluster = clientOf(`http://127.0.0.1:${freePort()}`);
-  expect(() => createAdapter("a URL" as never)).toThrow("give the result of connect");
+  expect(() => createAdapter("a URL" as never, { prefix: "a" })).toThrow(
+    "give the result of connect",
+  );
+  expect(() => createAdapter(cluster, undefined as never)).toThrow('needs "socket.io"');
   expect(() => createAdapter(cluster, { prefix: "shop/" })).toThrow("no slash");
   expect(() => createAdapter(cluster, { key: "shop" } as never)).toThrow("prefix");
-  expect(() => createAdapter(cluster, { emitOnly: true, onGap() {} })).toThrow("remove onGap");
-  const options = { adapter: createAdapter(cluster), connectionStateRecovery: {} };
+  expect(() => createAdapter(cluster, { prefix: "a", emitOnly: true, onGap() {} })).toThrow(
+    "remove onGap",
+  );
+  const options = { adapter: createAdapter(cluster, { prefix: "a" }), connectionStateRecovery: {} };
   expect(() => new Server(options)).toThrow("remove that option");
 });

@@ -64,13 +64,17 @@ export class Pod {
   gaps = 0;
 
   /** A pod with our adapter. */
-  static on(cluster: TopicClient, options: AdapterOptions = {}, create = createAdapter): Pod {
+  static on(
+    cluster: TopicClient,
+    options: Partial<AdapterOptions> = {},
+    create = createAdapter,
+  ): Pod {
     return new Pod((pod) => {
       const warn = (text: string, fields?: LogFields) =>
         (pod.log += `${text} ${JSON.stringify(fields)}\n`);
       const logger = { ...silentLogger, warn, error: warn };
       const onGap = options.emitOnly ? undefined : () => pod.gaps++;
-      return create(cluster, { logger, onGap, ...options });
+      return create(cluster, { prefix: "socket.io", logger, onGap, ...options });
     });
   }
 

@@ -115,7 +115,9 @@ export const SPANNER: StoreKind = {
 
 /** `hosts`: each `host:port`, with commas between them. */
 export function postgresSettings(hosts: string, database = "postgres"): StoreSettings {
-  return { flags: [], env: { HEDGEROW_STORE: `postgres://postgres@${hosts}/${database}` } };
+  // The server has no TLS, which in a network namespace is beyond loopback.
+  const query = hosts.split(",").every((at) => at.startsWith("127.")) ? "" : "?sslmode=disable";
+  return { flags: [], env: { HEDGEROW_STORE: `postgres://postgres@${hosts}/${database}${query}` } };
 }
 
 export function onPostgres(server: PostgresServer, database = "postgres"): ServedStore {

@@ -29,8 +29,6 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
   try {
     await using stack = new AsyncDisposableStack();
     const connector = connectorOf({ ...options, url });
-    for (const { problem, fix } of connector.address.unmet)
-      findings.push(failed("connection", problem, fix));
     // One connection for the trial, and one that watches it.
     const lane = stack.adopt(standaloneLane(connector), (opened) => opened.close());
     const catalog = await readCatalog(lane, connector.address, options, CALL);

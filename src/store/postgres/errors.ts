@@ -268,7 +268,14 @@ function problemOf(error: unknown): string {
     return `has a certificate for another name (${code}): ${fix}`;
   }
   if (UNKNOWN_AUTHORITY.test(code)) {
-    return `has a certificate of an unknown authority (${code}): check the address, and give its authority as sslrootcert`;
+    const fix =
+      "check the address, and give its authority as sslrootcert (k8s manifest: --root-cert), or sslmode=require without a root to accept any server";
+    return `has a certificate of an unknown authority (${code}): ${fix}`;
+  }
+  if (lacksTls(error)) {
+    const fix =
+      "turn it on at the server, or give sslmode=disable to send the login and the cluster's key in plain text";
+    return `offers no TLS (${code}): ${fix}`;
   }
   if (code.includes("CHANNEL_BINDING")) {
     return `does not bind the login to the connection (${code}, ${message}): use a SCRAM login over TLS, or remove channel_binding`;

@@ -10,7 +10,7 @@ import {
   UrlProblem,
 } from "./parameters.ts";
 import { readFile, requiresTls, type TlsSettings, tlsSettings } from "./tls-settings.ts";
-import { findUnmetSettings, type UnmetSetting } from "./unmet-settings.ts";
+import { refuseUnsupportedSettings } from "./unsupported-settings.ts";
 import { checkValues, hostLists, readUrl } from "./url.ts";
 import { checkUrlFile, withUrlFile } from "./url-file.ts";
 
@@ -40,8 +40,6 @@ export interface PostgresAddress {
   /** Maximum number of connections of a node; null: its share of the server's. */
   readonly poolSize: number | null;
   readonly tls: TlsSettings;
-  /** Settings that guard a connection of psql, but not this one. */
-  readonly unmet: readonly UnmetSetting[];
   /** Startup parameters for the server. */
   readonly startup: Readonly<Record<string, string>>;
 }
@@ -120,6 +118,7 @@ export function parseAddress(url: string): PostgresAddress {
   const application = parameters.application_name ?? parameters.fallback_application_name;
   const tls = tlsSettings(parameters);
   const hosts = parseHosts(parameters, tls.sslmode);
+  refuseUnsupportedSettings(parameters, { hosts, tls });
   return {
     hosts,
     user,
@@ -131,7 +130,6 @@ export function parseAddress(url: string): PostgresAddress {
     connectTimeoutMs: timeoutSeconds > 0 ? timeoutSeconds * 1e3 : DEFAULT_CONNECT_TIMEOUT_MS,
     poolSize: parameters.pool_size === undefined ? null : Number(parameters.pool_size),
     tls,
-    unmet: findUnmetSettings(parameters, { hosts, tls }),
     startup: {
       application_name: application ?? DEFAULT_APPLICATION_NAME,
       ...(options && { options }),

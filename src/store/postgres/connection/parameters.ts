@@ -83,13 +83,22 @@ const VALUES_WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   gssEncMode: ["disable", "allow", "prefer"],
   sslsni: ["1"],
   sslcertmode: ["allow"],
-  ssl_min_protocol_version: ["TLSv1", "TLSv1.1", "TLSv1.2"],
+  ssl_min_protocol_version: ["TLSv1.2", "TLSv1.1", "TLSv1"],
   ssl_max_protocol_version: ["TLSv1.3"],
   min_protocol_version: ["3.0"],
   replication: ["false", "off", "no", "0"],
   readOnly: ["false"],
   sslaccept: ["accept_invalid_certs"],
+  // An empty value overrides the variable of a protection that nodes lack.
+  sslcrl: [""],
+  sslcrldir: [""],
+  require_auth: [""],
+  requirepeer: [""],
+  service: [""],
 };
+
+const NO_REVOCATION_LISTS =
+  "remove it, and use an sslrootcert that has signed no revoked certificate";
 
 /** Fixes for refused parameters that have a replacement. */
 const FIXES: Readonly<Record<string, string>> = {
@@ -97,6 +106,10 @@ const FIXES: Readonly<Record<string, string>> = {
   passfile: "give password_file, a file with the password alone",
   service: "name host and database in the URL",
   sslaccept: "give sslmode=verify-full",
+  sslcrl: NO_REVOCATION_LISTS,
+  sslcrldir: NO_REVOCATION_LISTS,
+  require_auth: "remove it, and give channel_binding=require if the login uses SCRAM over TLS",
+  requirepeer: "remove it, and let only the server write to the socket's directory",
 };
 
 export function isKnownParameter(name: string): boolean {
@@ -106,6 +119,11 @@ export function isKnownParameter(name: string): boolean {
 
 export function isValueWithoutEffect(name: string, value: string): boolean {
   return VALUES_WITHOUT_EFFECT[name]?.includes(value) === true;
+}
+
+/** The parameter with a value that changes nothing for a node, as in `sslsni=1`. */
+export function neutralParameter(name: string): string {
+  return `${name}=${VALUES_WITHOUT_EFFECT[name]?.[0]}`;
 }
 
 /** The problem of a URL, with its fix. It repeats no value, since a value may be a misplaced password. */

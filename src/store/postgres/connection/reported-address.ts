@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { environmentVariable } from "../../../runtime/system.ts";
 import { addressProblem, shownAddress, unlessInvalid, withEnvironment } from "./address.ts";
 import { PARAMETERS, type UrlParameters } from "./parameters.ts";
-import { requiresTls, tlsMode } from "./tls-settings.ts";
+import { hasRemoteHost, requiresTls, serverChecks } from "./tls-settings.ts";
 import { readUrl } from "./url.ts";
 
 /** The values of each check, from the weakest to the strictest. */
@@ -18,10 +18,11 @@ const STRICTNESS = {
 export function reportedAddress(url: string): string {
   const parameters = unlessInvalid(() => withEnvironment(url));
   if (parameters === null) return reportWithoutFile(url);
-  const { sslrootcert: root, channel_binding: binding } = parameters;
-  const sslmode = tlsMode(parameters);
+  const { channel_binding: binding } = parameters;
+  const { sslmode, sslrootcert: root } = serverChecks(parameters);
   const hasChecks = requiresTls(sslmode) || (sslmode !== "disable" && (root || binding));
-  if (!hasChecks) return shownAddress(url);
+  // Beyond loopback `doctor` must also learn a mode that is weaker than the default.
+  if (!hasChecks && !hasRemoteHost(parameters)) return shownAddress(url);
   const sslrootcert = absoluteRoot(root);
   return withParameters(shownAddress(url), { sslmode, sslrootcert, channel_binding: binding });
 }

@@ -33,7 +33,7 @@ test("no error shows user, password or parameters", async () => {
 
 describeWithPostgres("with a server", () => {
   test.each(["schema apply", "schema upgrade", "ca rotate", "shards set 3"])(
-    "%s warns of a variable that guards only psql",
+    "%s refuses a variable that guards only psql",
     async (words) => {
       const { url } = await sharedPostgres();
       process.env.PGGSSENCMODE = "require";
@@ -43,7 +43,7 @@ describeWithPostgres("with a server", () => {
         HEDGEROW_LOCK_TABLE: "guarded_lock",
         HEDGEROW_LOG_TABLE: "guarded_log",
       });
-      expect(stderr).toStartWith("warning: PGGSSENCMODE is ignored");
+      expect(stderr).toContain(": PGGSSENCMODE guards psql's connections, but a node cannot");
     },
   );
 

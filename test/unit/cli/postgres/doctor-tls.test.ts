@@ -34,7 +34,7 @@ test.each<[string, Variables, Variables, Variables]>([
     "sslrootcert=/ca.pem",
     {},
     { PGSSLMODE: "disable" },
-    { sslmode: "prefer", sslrootcert: "/ca.pem" },
+    { sslmode: "verify-full", sslrootcert: "/ca.pem" },
   ],
   [
     "",
@@ -48,7 +48,10 @@ test.each<[string, Variables, Variables, Variables]>([
     { PGCHANNELBINDING: "require" },
     { sslmode: "require", channel_binding: "require" },
   ],
-  ["channel_binding=require", {}, {}, { sslmode: "prefer", channel_binding: "require" }],
+  ["channel_binding=require", {}, {}, { sslmode: "verify-full", channel_binding: "require" }],
+  ["", {}, { PGSSLMODE: "disable" }, { sslmode: "verify-full" }],
+  ["sslmode=disable", {}, {}, { sslmode: "disable" }],
+  ["", { PGSSLMODE: "prefer" }, { PGSSLMODE: "require" }, { sslmode: "require" }],
 ])("the node's %j with %j, and doctor's %j, give %j", (query, ofNode, ofDoctor, expected) => {
   const reported = withVariables(ofNode, () => postgres.reported?.(`postgres://db/shop?${query}`));
   const used = withVariables(ofDoctor, () => postgres.fromReport?.(`${reported}`));

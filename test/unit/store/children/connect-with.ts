@@ -1,8 +1,7 @@
-// Connects with each URL and its variables, as a node and as `doctor`. Prints what each has said, as JSON.
+// Connects with each URL and its variables, as a node does. Prints the outcomes, as JSON.
 import { messageOf } from "../../../../src/errors.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
-import { checkStore } from "../../../../src/cli/doctor/store.ts";
 import { openStore } from "../../../../src/store/open.ts";
 import { connectorOf, standaloneLane } from "../../../../src/store/postgres/open.ts";
 
@@ -15,8 +14,6 @@ export interface Outcome {
   /** "tls", "plain", or the error. */
   readonly result: string;
   readonly warnings: readonly string[];
-  /** The failures of `doctor`, which runs only after a warning. */
-  readonly failures: readonly string[];
 }
 
 const options = { lockTable: "locktable", logTable: "", runtime: systemRuntime() };
@@ -30,22 +27,12 @@ async function connect(url: string, warnings: string[]): Promise<string> {
   return row?.ssl ? "tls" : "plain";
 }
 
-async function failuresOfDoctor(spec: string): Promise<string[]> {
-  const target = { ...options, spec, lockName: "cluster", leaseMs: null };
-  const { findings } = await checkStore(target, options.runtime);
-  return findings.filter(({ ok }) => !ok).map(({ says }) => says);
-}
-
 const outcomes: Outcome[] = [];
 for (const { url, variables } of (await Bun.stdin.json()) as Attempt[]) {
   Object.assign(process.env, variables);
   const warnings: string[] = [];
   const result = await connect(url, warnings).catch(messageOf);
-  outcomes.push({
-    result,
-    warnings,
-    failures: warnings.length > 0 ? await failuresOfDoctor(url) : [],
-  });
+  outcomes.push({ result, warnings });
   for (const name of Object.keys(variables)) delete process.env[name];
 }
 console.log(JSON.stringify(outcomes));

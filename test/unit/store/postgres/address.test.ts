@@ -98,7 +98,7 @@ describe("a PostgreSQL URL", () => {
     ["postgres://me:50%@h/db", "write %25"],
     ["postgres://h:0/db", "a port must be"],
     ["postgres://h:x/db", "a port must be"],
-    ["postgres://h/db?sslcrl=revoked.pem", "parameter sslcrl is not supported"],
+    ["postgres://h/db?sslcrl=revoked.pem", "sslcrl is not supported"],
     ["postgres://h/db?passfile=.pgpass", "give password_file"],
     ["postgres://h/db?gssencmode=require", "this value of gssencmode is not supported"],
     ["postgres://h/db?sslaccept=strict", "give sslmode=verify-full"],
@@ -130,12 +130,12 @@ describe("a PostgreSQL URL", () => {
   });
 });
 
-test("the URL for doctor keeps the checks of the server, but no secret and no weaker mode", () => {
+test("the URL for doctor keeps the checks of the server, but no secret", () => {
   const url =
     "postgres://me:pw@a/db?schema=s&sslmode=verify-full&sslrootcert=/ca.pem&sslpassword=pw";
   expect(reportedAddress(url)).toBe(
     "postgres://a/db?schema=s&sslmode=verify-full&sslrootcert=%2Fca.pem",
   );
   expect(reportedAddress("postgres://me@a/db?ssl=true")).toBe("postgres://a/db?sslmode=require");
-  expect(reportedAddress("postgres://me@a/db?sslmode=disable")).toBe("postgres://a/db");
+  expect(reportedAddress("postgres://me@a/db?sslmode=disable")).toBe("postgres://a/db?sslmode=disable");
 });

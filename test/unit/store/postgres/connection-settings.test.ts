@@ -22,25 +22,24 @@ type Result = "tls" | "plain" | "refused";
 type Row = readonly [
   settings: string,
   psql: Result,
-  node?:
-    | { readonly refuses: string }
-    | { readonly warns: string; readonly connects: Result }
-    | undefined,
+  node?: { readonly refuses: string } | { readonly connects: Result } | undefined,
   sincePsql?: number,
 ];
 
 const refuses = (cause: string) => ({ refuses: cause });
-const warns = (cause: string, connects: Result = "tls") => ({ warns: cause, connects });
+const CONNECTS = { connects: "tls" } as const;
 
 // The server's certificate is for localhost, and is its own root.
 const ROOT = "sslrootcert=@/root.crt";
 const OTHER_ROOT = "sslrootcert=@/other.crt";
 const OTHER_NAME = "host=127.0.0.1";
 const NO_TLS = "port=PLAIN";
+/** Linux leads this address to the machine itself, but a node does not count it as loopback. */
+const REMOTE = "hostaddr=0.0.0.0";
 const SOCKET = "host=@/data";
 const UNKNOWN_AUTHORITY = refuses("give its authority as sslrootcert");
 const WRONG_NAME = refuses("give sslmode=verify-ca");
-const LACKS_TLS = refuses("check sslmode");
+const LACKS_TLS = refuses("give sslmode=disable");
 
 const MODES: Row[] = [
   ["", "tls"],
@@ -63,6 +62,21 @@ const MODES: Row[] = [
   ["user=plain_only sslmode=prefer", "plain", refuses("pg_hba.conf")],
 ];
 
+const BEYOND_LOOPBACK: Row[] = [
+  [REMOTE, "tls", UNKNOWN_AUTHORITY],
+  [REMOTE, "tls", refuses("or sslmode=require")],
+  [`${REMOTE} PGREQUIRESSL=1`, "tls", UNKNOWN_AUTHORITY],
+  [`${REMOTE} ${NO_TLS}`, "plain", LACKS_TLS],
+  [`${REMOTE} ${ROOT}`, "tls"],
+  [`${REMOTE} HOME=@/with-root`, "tls"],
+  [`${REMOTE} host=other.invalid ${ROOT}`, "tls", WRONG_NAME],
+  [`${REMOTE} sslmode=require`, "tls"],
+  [`${REMOTE} PGSSLMODE=require`, "tls"],
+  [`${REMOTE} ${NO_TLS} sslmode=prefer`, "plain"],
+  [`${REMOTE} ${NO_TLS} sslmode=disable`, "plain"],
+  ["host=127.0.0.1,0.0.0.0", "tls", UNKNOWN_AUTHORITY],
+];
+
 const ROOTS: Row[] = [
   [`sslmode=verify-full ${ROOT}`, "tls"],
   [`sslmode=verify-ca ${ROOT}`, "tls"],
@@ -76,7 +90,14 @@ const ROOTS: Row[] = [
   ["PGSSLMODE=verify-full PGSSLROOTCERT=@/other.crt", "refused", UNKNOWN_AUTHORITY],
   [`PGSSLROOTCERT=@/other.crt sslmode=verify-full ${ROOT}`, "tls"],
   ["sslmode=verify-full", "refused", UNKNOWN_AUTHORITY],
-  ["sslmode=verify-ca", "refused", UNKNOWN_AUTHORITY],
+  ["sslmode=verify-ca", "refused", refuses("the system's roots")],
+  ["sslmode=verify-full HOME=@/with-root", "tls"],
+  [`${OTHER_NAME} sslmode=verify-ca HOME=@/with-root`, "tls"],
+  [`${OTHER_NAME} sslmode=require HOME=@/with-root`, "tls"],
+  ["sslmode=require HOME=@/with-other-root", "refused", UNKNOWN_AUTHORITY],
+  [`sslmode=require HOME=@/with-other-root ${ROOT}`, "tls"],
+  [`${NO_TLS} HOME=@/with-other-root`, "plain"],
+  [`${SOCKET} HOME=@/with-other-root`, "plain"],
   ["sslrootcert=system", "refused", UNKNOWN_AUTHORITY, 16],
   ["sslmode=verify-full sslrootcert=@/absent", "refused", refuses("absent cannot be read")],
   ["sslmode=require sslrootcert=@/absent", "tls", refuses("absent cannot be read")],
@@ -102,49 +123,52 @@ const LOGINS: Row[] = [
 ];
 
 const REVOKED = `sslmode=verify-full ${ROOT}`;
-const IGNORED: Row[] = [
-  [`${REVOKED} PGSSLCRL=@/root.crl`, "refused", warns("PGSSLCRL")],
-  [`${REVOKED} PGSSLCRLDIR=@/revoked`, "refused", warns("PGSSLCRLDIR")],
-  [`${REVOKED} HOME=@/with-list`, "refused", warns("root.crl")],
+const UNSUPPORTED: Row[] = [
+  [`${REVOKED} PGSSLCRL=@/root.crl`, "refused", refuses("PGSSLCRL")],
+  [`${REVOKED} PGSSLCRLDIR=@/revoked`, "refused", refuses("PGSSLCRLDIR")],
+  [`${REVOKED} HOME=@/with-list`, "refused", refuses("root.crl")],
   [`${REVOKED} sslcrl=@/root.crl`, "refused", refuses("sslcrl is not supported")],
   ["sslmode=require HOME=@/with-list", "tls"],
   ["sslmode=disable PGSSLCRL=@/root.crl", "plain"],
-  ["sslmode=require HOME=@/with-other-root", "refused", warns("root.crt")],
-  [`sslmode=require HOME=@/with-other-root ${ROOT}`, "tls"],
-  [`${SOCKET} HOME=@/with-other-root`, "plain"],
-  [`${NO_TLS} PGREQUIRESSL=1`, "refused", warns("PGREQUIRESSL", "plain")],
+  ["sslmode=require PGSSLCRL=@/root.crl", "tls"],
+  [`${REVOKED} PGSSLCRL=@/root.crl sslcrl=`, "tls"],
+  [`${REVOKED} PGSSLCRLDIR=@/revoked sslcrldir=`, "tls"],
+  [`${REVOKED} HOME=@/with-list sslcrl=`, "refused", CONNECTS],
+  [`${NO_TLS} PGREQUIRESSL=1`, "refused", LACKS_TLS],
   [`${NO_TLS} PGREQUIRESSL=1 sslmode=prefer`, "plain"],
   [`${NO_TLS} PGREQUIRESSL=0`, "plain"],
-  [`${NO_TLS} sslnegotiation=direct`, "refused", warns("sslnegotiation", "plain")],
-  [`${NO_TLS} PGSSLNEGOTIATION=direct`, "refused", warns("sslnegotiation", "plain"), 17],
-  ["sslmode=require PGSSLMINPROTOCOLVERSION=TLSv1.3", "refused", warns("PGSSLMINPROTOCOLVERSION")],
+  [`${NO_TLS} sslnegotiation=direct`, "refused", refuses("sslnegotiation")],
+  [`${NO_TLS} PGSSLNEGOTIATION=direct`, "refused", refuses("sslnegotiation"), 17],
+  ["sslmode=require PGSSLMINPROTOCOLVERSION=TLSv1.3", "refused", refuses("PGSSLMINPROTOCOLVERSION")],
   ["sslmode=require PGSSLMINPROTOCOLVERSION=TLSv1.2", "tls"],
   ["PGSSLMINPROTOCOLVERSION=TLSv1.3 ssl_min_protocol_version=TLSv1.2", "tls"],
   ["sslmode=require ssl_min_protocol_version=TLSv1.3", "refused", refuses("ssl_min_protocol")],
-  ["PGSSLMAXPROTOCOLVERSION=TLSv1.2", "tls", warns("PGSSLMAXPROTOCOLVERSION")],
-  ["PGSSLSNI=0", "tls", warns("PGSSLSNI")],
-  ["sslmode=require PGSSLCERTMODE=require", "refused", warns("PGSSLCERTMODE"), 16],
-  ["user=clear password=secret PGREQUIREAUTH=scram-sha-256", "refused", warns("PGREQUIREAUTH"), 16],
+  ["PGSSLMAXPROTOCOLVERSION=TLSv1.2", "tls"],
+  ["PGSSLSNI=0", "tls", refuses("PGSSLSNI")],
+  ["sslmode=require PGSSLCERTMODE=require", "refused", refuses("PGSSLCERTMODE"), 16],
+  ["user=clear password=secret PGREQUIREAUTH=scram-sha-256", "refused", refuses("PGREQUIREAUTH"), 16],
+  ["user=clear password=secret PGREQUIREAUTH=scram-sha-256 require_auth=", "tls", undefined, 16],
   ["user=clear password=secret require_auth=scram-sha-256", "refused", refuses("not supported")],
-  [`${SOCKET} PGREQUIREPEER=stranger`, "refused", warns("PGREQUIREPEER", "plain")],
+  [`${SOCKET} PGREQUIREPEER=stranger`, "refused", refuses("PGREQUIREPEER")],
   ["PGREQUIREPEER=stranger", "tls"],
-  ["PGGSSENCMODE=require", "refused", warns("PGGSSENCMODE")],
+  ["PGGSSENCMODE=require", "refused", refuses("PGGSSENCMODE")],
   ["PGGSSENCMODE=require gssencmode=disable", "tls"],
   ["PGGSSENCMODE=disable", "tls"],
   ["gssencmode=require", "refused", refuses("gssencmode is not supported")],
-  ["PGTARGETSESSIONATTRS=standby", "refused", warns("PGTARGETSESSIONATTRS")],
+  ["PGTARGETSESSIONATTRS=standby", "refused", CONNECTS],
   ["PGTARGETSESSIONATTRS=read-write", "tls"],
-  ["PGSERVICE=strict PGSERVICEFILE=@/services", "refused", warns("PGSERVICE")],
+  ["PGSERVICE=strict PGSERVICEFILE=@/services", "refused", refuses("PGSERVICE")],
+  ["PGSERVICE=strict PGSERVICEFILE=@/services service=", "refused", CONNECTS],
 ];
 
 /** The rows by the variables that a process reads at its start. */
 const TABLE: Record<string, Row[]> = {
   "": [
-    ...[MODES, ROOTS, NAMES, LOGINS, IGNORED].flat(),
+    ...[MODES, BEYOND_LOOPBACK, ROOTS, NAMES, LOGINS, UNSUPPORTED].flat(),
     [`${OTHER_NAME} sslmode=require ${ROOT}`, "tls", WRONG_NAME], // like Cloud SQL
   ],
   "NODE_TLS_REJECT_UNAUTHORIZED=0": [
-    ...[MODES, ROOTS, NAMES].flat(),
+    ...[MODES, BEYOND_LOOPBACK, ROOTS, NAMES].flat(),
     [`${OTHER_NAME} sslmode=require ${ROOT}`, "tls"],
   ],
   // As if a public authority had signed the certificate.
@@ -153,9 +177,9 @@ const TABLE: Record<string, Row[]> = {
     [`${OTHER_NAME} sslrootcert=system`, "refused", WRONG_NAME, 16],
     [`${OTHER_NAME} sslmode=require sslrootcert=system`, "refused", WRONG_NAME, 16],
     [`${OTHER_NAME} sslmode=verify-full`, "refused", WRONG_NAME],
-    [`${OTHER_NAME} sslmode=verify-ca`, "refused", warns("the system's roots")],
-    [`${OTHER_NAME} sslmode=verify-ca sslrootcert=system`, "refused", warns("the system's roots")],
-    ["sslmode=verify-full HOME=@/with-other-root", "refused", warns("root.crt")],
+    [`${OTHER_NAME} sslmode=verify-ca`, "refused", refuses("the system's roots")],
+    [`${OTHER_NAME} sslmode=verify-ca sslrootcert=system`, "refused", refuses("the system's roots")],
+    ["sslmode=verify-full HOME=@/with-other-root", "refused", UNKNOWN_AUTHORITY],
     [`sslmode=verify-ca ${OTHER_ROOT}`, "refused", UNKNOWN_AUTHORITY],
   ],
 };
@@ -190,7 +214,7 @@ async function prepare(server: PostgresServer): Promise<void> {
     cp data/server.crt root.crt; new other other; new client certified
     touch index; ca -revoke root.crt; ca -gencrl -crldays 1 -out root.crl
     install -D root.crl revoked/$(openssl crl -hash -noout -in root.crl).r0
-    home with-list root.crl root.crl; home with-other-root other.crt root.crt
+    home with-list root.crl root.crl; home with-root root.crt root.crt; home with-other-root other.crt root.crt
     home with-client client.crt postgresql.crt; home with-client client.key postgresql.key`;
   await $`sh -c ${script}`.cwd(folder).quiet();
   await server.sql(`ALTER SYSTEM SET ssl_ca_file = '${folder}/client.crt'`);
@@ -234,11 +258,9 @@ async function outcomesOfNode(
 }
 
 function expectedOutcome([, psql, node]: Row): object {
-  if (node === undefined) return { result: psql, warnings: [], failures: [] };
-  if ("refuses" in node)
-    return { result: expect.stringContaining(node.refuses), warnings: [], failures: [] };
-  const said = [expect.stringContaining(node.warns)];
-  return { result: node.connects, warnings: said, failures: said };
+  if (node === undefined) return { result: psql, warnings: [] };
+  const result = "refuses" in node ? expect.stringContaining(node.refuses) : node.connects;
+  return { result, warnings: [] };
 }
 
 describeWithPostgres("connection settings beside psql", () => {
@@ -270,7 +292,7 @@ describeWithPostgres("connection settings beside psql", () => {
   }
 
   test.each(Object.entries(TABLE))(
-    "a node connects as psql does, or refuses or warns with the cause (variables: %p)",
+    "a node connects as psql does, or refuses with the cause (variables: %p)",
     async (atStart, rows) => {
       const version = Number(/\d+/.exec(await $`${PSQL} --version`.text()));
       const attempts = rows.map(([settings]) => attemptOf(settings));

@@ -6,7 +6,7 @@ x-node: &node
   build: ../..
   command: [serve]
   environment:
-    HEDGEROW_STORE: postgres://hedgerow@postgres/hedgerow
+    HEDGEROW_STORE: postgres://hedgerow@postgres/hedgerow?sslmode=disable # the image has no TLS, and this network stays on the machine
     PGPASSWORD: ${POSTGRES_PASSWORD:?write it into .env}
     HEDGEROW_HTTP_ADDR: ":9090" # the default, 127.0.0.1, cannot be reached from other containers
     HEDGEROW_HTTP_HOSTS: hedgerow,node-1,node-2 # a node refuses requests for other names

@@ -90,7 +90,7 @@ describe("kube-apiserver", () => {
     ["of an earlier manual", read("test/repo/deploy/older-postgres-kustomization.yaml")],
   ])("the manual's kustomization %s is accepted", async (_, text) => {
     const ours = await writeKustomization(await temporaryFolder(), text);
-    await writeCertificate(join(ours, "global-bundle.pem"));
+    await writeCertificate(join(ours, "root.pem"));
     expect(await problemsOf(await kustomize(ours))).toBe("");
   });
 
@@ -112,7 +112,7 @@ describe("kube-apiserver", () => {
     const pem = await Bun.file(join(own, "one.pem")).text();
     await Bun.write(join(own, "root.pem"), pem.repeat(Math.floor((250 * 1024) / pem.length)));
     const env = { HEDGEROW_STORE: "postgres://hedgerow:PASSWORD@db.example/orders" };
-    for (const flags of ["", "--root-cert root.pem --new-tokens --service-monitor"])
+    for (const flags of ["", "--new-tokens --service-monitor"])
       expect(await problemsOf(await runCommands(`${command} ${flags}`, own, env))).toBe("");
   });
 

@@ -3,12 +3,14 @@ import { writeKustomization } from "../repo/deploy/kustomize.ts";
 import type { Container } from "../repo/deploy/resources.ts";
 import { blockWith } from "../repo/docs/shell.ts";
 import type { Image } from "./cluster/cluster.ts";
-import type { Database } from "./cluster/database.ts";
+import { type Database, ROOT_CERTIFICATE } from "./cluster/database.ts";
 import { type Namespace, poll } from "./cluster/namespace.ts";
 import { bundle, imageOf, program } from "./images.ts";
 
 export const PAGE = "docs/operate/deploy.md";
-export const KUSTOMIZATION = blockWith(PAGE, "resources: [../postgres]");
+/** Step 5's kustomization. `images` is its last key, so a test can append an image. */
+export const KUSTOMIZATION =
+  blockWith(PAGE, "root-cert]") + blockWith(PAGE, "resources: [../postgres]");
 /** The same for the load of `startClients`, whose messages no service gets. */
 export const WITH_DEMO_REPLIES = `${KUSTOMIZATION}patches:
   - target: { kind: Deployment }
@@ -34,15 +36,17 @@ function libraryImage(name: string): Image {
   );
 }
 
-/** Steps 2 to 4: the role, the schema and the Secrets. */
+/** Steps 2 to 4: the role, the schema, `root.pem` and the Secrets. */
 export async function prepareStore(namespace: Namespace, database: Database): Promise<void> {
   await database.sql(blockWith(PAGE, "CREATE ROLE"));
+  await namespace.shell(`cp ${ROOT_CERTIFICATE} root.pem`);
   await namespace.shell(EXPORT_STORE + blockWith(PAGE, "secret generic hedgerow-clients"));
 }
 
-/** Saves `deploy/ours` beside a copy of the shipped manifests. */
+/** Saves `deploy/ours`, with `root.pem`, beside a copy of the shipped manifests. */
 export async function saveKustomization(namespace: Namespace, text: string): Promise<void> {
   await writeKustomization(namespace.folder, text.replaceAll("my-namespace", namespace.name));
+  await namespace.shell("cp root.pem deploy/ours");
 }
 
 /** Step 5: three nodes in their own Deployment. Returns the commands' output. */
@@ -114,7 +118,7 @@ export function whileForwarded(namespace: Namespace, commands: string): Promise<
 /** Applies the output of `k8s manifest` with these flags. */
 export async function applyManifest(namespace: Namespace, flags: string): Promise<void> {
   await namespace.shell(
-    `hedgerow k8s manifest --namespace my-namespace --store-secret hedgerow-store ${flags} | kubectl apply -f -`,
+    `hedgerow k8s manifest --namespace my-namespace --store-secret hedgerow-store --root-cert root.pem ${flags} | kubectl apply -f -`,
   );
 }
 

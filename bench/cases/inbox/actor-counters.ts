@@ -160,7 +160,8 @@ export class ActorCounters extends Counters {
   ): Promise<{ url: string; places: Place[] }> {
     const network = this.resources.use(await Network.make(pods));
     const relay = this.resources.use(await TcpProxy.before(server.host, network.storeAddress));
-    return { url: server.url.replace(server.host, relay.host), places: network.places };
+    const url = `${server.url.replace(server.host, relay.host)}?sslmode=disable`;
+    return { url, places: network.places };
   }
 
   #limit(place: Place, mib: number | undefined): Place {

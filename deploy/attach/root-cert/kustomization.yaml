@@ -1,5 +1,5 @@
 # Makes the nodes of deploy/attach verify PostgreSQL's certificate with the key root.pem of your ConfigMap
-# hedgerow-root-cert: docs/operate/deploy.md, "A root certificate".
+# hedgerow-root-cert: docs/operate/deploy.md, step 5.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -21,7 +21,7 @@ describeUnless(missingFor(), "a cut link between the leader and a service's only
   test("the service's calls, alarms and queued calls go on, nothing is lost, and doctor names the link", async () => {
     const network = await PrivateNetwork.create();
     await HostPostgres.create(await network.addHost("db.example"), "hedgerow", "secret");
-    const store = ["--store", `${DATABASE}?schema=hedgerow`];
+    const store = ["--store", `${DATABASE}?schema=hedgerow&sslmode=disable`];
     const startNode = async (name: string) => {
       const host = await network.addHost(name);
       const addresses = ["--peer-addr", `${host.address}:8080`, "--http-addr", "127.0.0.1:9090"];

@@ -25,7 +25,7 @@ const DATABASE = "postgres://hedgerow:secret@db.example/hedgerow";
 const URL = "http://127.0.0.1:9090";
 const TOKEN = "a".repeat(64);
 const VARIABLES = {
-  HEDGEROW_STORE: `${DATABASE}?schema=hedgerow`,
+  HEDGEROW_STORE: `${DATABASE}?schema=hedgerow&sslmode=disable`,
   HEDGEROW_HTTP_ADDR: ":9090",
   HEDGEROW_PEER_ADDR: "127.0.0.1:0",
   HEDGEROW_WORKERS: "true",

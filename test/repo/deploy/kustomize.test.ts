@@ -123,7 +123,7 @@ describe.skipIf(missing !== null)("kustomize", () => {
     const text = blockWith(PAGE, "resources: [../postgres]") + blockWith(PAGE, "root-cert]");
     const ours = await writeKustomization(await temporaryFolder(), text);
     const newTemplate = async () => {
-      await writeCertificate(join(ours, "global-bundle.pem"));
+      await writeCertificate(join(ours, "root.pem"));
       return resourcesOf(await kustomize(ours)).Deployment.spec.template;
     };
     expect(await newTemplate()).not.toEqual(await newTemplate());

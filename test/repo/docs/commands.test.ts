@@ -67,6 +67,18 @@ test("every command in the docs and every example in the help is valid", async (
   }
 });
 
+test("no command of the manual has a database's URL with a password in its arguments", async () => {
+  const inArguments = /(--store|--from-literal)[ =]\S*(\$HEDGEROW_STORE|:PASSWORD@)/;
+  for (const page of ["README.md", ...new Bun.Glob("docs/**/*.md").scanSync(ROOT)]) {
+    if (page.endsWith("older-releases.md")) continue;
+    const lines = (await Bun.file(join(ROOT, page)).text()).split("\n");
+    expect(
+      lines.filter((line) => inArguments.test(line)),
+      page,
+    ).toEqual([]);
+  }
+});
+
 test("reference/cli.md names only commands and flags that exist", async () => {
   const page = await Bun.file(join(ROOT, "docs/reference/cli.md")).text();
   const commands = Object.entries(COMMANDS).flatMap(([name, entry]) => [

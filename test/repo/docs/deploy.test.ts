@@ -2,7 +2,6 @@
 import { expect } from "bun:test";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
-import { ROOT_CERTIFICATE } from "../../pods/cluster/database.ts";
 import { type Namespace, type Pod, poll } from "../../pods/cluster/namespace.ts";
 import { addProgram } from "../../process/base-image.ts";
 import {
@@ -77,28 +76,8 @@ const listenerAt = (port: number) =>
   );
 const [AT_3000, AT_3001] = [listenerAt(3000), listenerAt(3001)];
 
-const BUNDLE = "deploy/ours/global-bundle.pem";
-const WITH_ROOT_CERT = { " | kubectl": ` --root-cert ${BUNDLE} | kubectl` };
-const ROOT_CERT = blockWith(PAGE, "root-cert]");
 const serviceImage = ({ name }: { name: string }) =>
   `  - { name: my-service, newName: ${name.split(":")[0]}, newTag: "1" }\n`;
-
-/** Repeats steps 3 and 4 with `verify-full`, and then runs the commands that start the nodes. */
-async function deployVerifying(
-  namespace: Namespace,
-  start: string,
-  kustomization = "",
-): Promise<void> {
-  await saveKustomization(namespace, kustomization);
-  await namespace.shell(
-    `cp ${ROOT_CERTIFICATE} ${BUNDLE}
-    export PGSSLROOTCERT=${BUNDLE}
-    ${EXPORT_STORE.replace("sslmode=require", "sslmode=verify-full")}
-    kubectl -n my-namespace delete secrets --all
-    ${blockWith(PAGE, "secret generic hedgerow-clients")}
-    ${start}`,
-  );
-}
 
 /** The responses of all pods to a request for metrics, each with its status in the last line. */
 async function metricsOfPods(namespace: Namespace, port: number, flags = ""): Promise<string[]> {
@@ -159,7 +138,7 @@ describeInPods("the deploy guide", (scenario) => {
         `--from-literal=DATABASE_URL=${url}`,
       );
 
-      await deployNodes(namespace, KUSTOMIZATION.replace("../postgres", "../workers"));
+      await deployNodes(namespace, KUSTOMIZATION.replace("[../postgres]", "[../workers]"));
       await namespace.shell(blockWith(PAGE, "HEDGEROW_INBOX"));
       await namespace.untilRolledOut();
       await admitService(namespace, "billing", "subscriptions/");
@@ -176,41 +155,37 @@ describeInPods("the deploy guide", (scenario) => {
   );
 
   for (const [source, start, kustomization] of [
-    [
-      "deploy/postgres with patches",
-      APPLY,
-      KUSTOMIZATION + ROOT_CERT + blockWith(PAGE, "patches:"),
-    ],
+    ["deploy/postgres with patches", APPLY, KUSTOMIZATION + blockWith(PAGE, "patches:")],
     [
       "deploy/attach",
       APPLY,
-      (KUSTOMIZATION + serviceImage(AT_3000) + ROOT_CERT).replaceAll("../postgres", "../attach"),
+      (KUSTOMIZATION + serviceImage(AT_3000)).replaceAll("../postgres", "../attach"),
     ],
     [
       "deploy/sharded on ../postgres",
       `sed -i 's,- ../kubernetes,- ../postgres,' deploy/sharded/kustomization.yaml\n${APPLY}`,
-      KUSTOMIZATION.replace("../postgres", "../sharded") + serviceImage(AT_3001) + ROOT_CERT,
+      KUSTOMIZATION.replace("[../postgres]", "[../sharded]") + serviceImage(AT_3001),
     ],
     [
       "the sidecar's command",
       blockWith("docs/guide/sidecar.md", "--mode sidecar", {
-        ...WITH_ROOT_CERT,
         "my-service:1": AT_3000.name,
       }),
     ],
     [
       "a URL with sslrootcert in --store",
-      blockWith(PAGE, "my-namespace --image", {
-        ...WITH_ROOT_CERT,
-        "--store-secret hedgerow-store": '--store "$HEDGEROW_STORE&sslrootcert=elsewhere.pem"',
-      }),
+      EXPORT_STORE +
+        blockWith(PAGE, "my-namespace --image", {
+          "--store-secret hedgerow-store": '--store "$HEDGEROW_STORE&sslrootcert=elsewhere.pem"',
+        }),
     ],
   ] as const) {
     scenario(
       `the pods of ${source} verify PostgreSQL with the mounted root certificate`,
       async (namespace) => {
         await namespace.cluster.load(AT_3000, AT_3001);
-        await deployVerifying(namespace, start, kustomization);
+        if (kustomization !== undefined) await saveKustomization(namespace, kustomization);
+        await namespace.shell(start);
         expect((await namespace.shell(CHECKS.join("\n"))).match(MEMBER)).toHaveLength(3);
       },
     );
@@ -220,11 +195,8 @@ describeInPods("the deploy guide", (scenario) => {
     "with the root certificate of another authority, pods are unready and say why",
     async (namespace) => {
       await writeCertificate(join(namespace.folder, "other.pem"));
-      await deployVerifying(
-        namespace,
-        `cp other.pem ${BUNDLE}\n${APPLY}`,
-        KUSTOMIZATION + ROOT_CERT,
-      );
+      await saveKustomization(namespace, KUSTOMIZATION);
+      await namespace.shell(`cp other.pem deploy/ours/root.pem\n${APPLY}`);
       await poll(
         "each pod logs the cause",
         () => namespace.podsThatLogged(/waiting for the database.*certificate/).size === 3,
@@ -243,9 +215,8 @@ describeInPods("the deploy guide", (scenario) => {
     async (namespace) => {
       const image = GUIDE_IMAGES.withHttp;
       await namespace.cluster.load(image);
-      await deployVerifying(
-        namespace,
-        blockWith(PAGE, "--mode library", { ...WITH_ROOT_CERT, "my-orders:1": image.name }),
+      await namespace.shell(
+        EXPORT_STORE + blockWith(PAGE, "--mode library", { "my-orders:1": image.name }),
       );
       await namespace.untilRolledOut();
       await expectMetricsToNeedToken(namespace, "orders", "orders.my-namespace.svc:9090");

@@ -28,7 +28,7 @@ export async function managedPostgres(): Promise<ManagedPostgres> {
     examples: {
       "db.example:5432": host,
       "db.example": host,
-      "&sslmode=require": "",
+      "sslmode=verify-full": "sslmode=disable",
       OWNER: "admin",
     },
     host,

@@ -157,7 +157,9 @@ describeWithPostgres("moving data", () => {
         ":9190": ":0",
         ":8180": ":0",
       });
-      const { url } = await serve(folder, serveLine.replaceAll("'", "").trim().split(" ").slice(2));
+      const [, store = "", flags = ""] =
+        /^HEDGEROW_STORE='(.*)' hedgerow serve (.*)/.exec(serveLine) ?? [];
+      const { url } = await serve(folder, flags.split(" "), undefined, { HEDGEROW_STORE: store });
       const commands = blockWith(PAGE, "keys.jsonl", {
         "http://127.0.0.1:9090": source.url,
         "http://127.0.0.1:9190": url,

@@ -27,9 +27,15 @@ const DEPLOYED = LONG ? [RELEASE_104A0BD9, LAST_RELEASE] : [LAST_RELEASE];
 
 async function updateAndRollBack(namespace: Namespace, release: Release): Promise<void> {
   const olderVersion: string = JSON.parse(release.text("package.json")).version;
-  // The older release has neither that flag nor that parameter.
+  // The older release has neither these flags nor that parameter.
   const lacking =
-    release === LAST_RELEASE ? {} : { "--store-secret hedgerow-store": "", "schema=hedgerow&": "" };
+    release === LAST_RELEASE
+      ? {}
+      : {
+          "--store-secret hedgerow-store --root-cert root.pem": "",
+          "PGSSLROOTCERT=root.pem": "",
+          "schema=hedgerow&sslmode=verify-full": "sslmode=require",
+        };
   const sources = await temporaryFolder();
   await release.extract(sources, "scripts");
   await Bun.$`${process.execPath} scripts/build.ts`.cwd(sources).quiet();
@@ -45,7 +51,8 @@ async function updateAndRollBack(namespace: Namespace, release: Release): Promis
   );
   expect(await namespace.shell(blockWith(PAGE, "--version"))).toStartWith(`${olderVersion}\n`);
 
-  expect(await namespace.shell(blockWith(PAGE, "get secret"))).toMatch(/^ok +store /m);
+  const check = `export PGSSLROOTCERT=root.pem\n${blockWith(PAGE, "get secret")}`;
+  expect(await namespace.shell(check)).toMatch(/^ok +store /m);
   await namespace.shell(blockWith(PAGE, "set image"));
   await namespace.untilRolledOut();
   await poll("format 2", async () => /^log +format 2$/m.test(await namespace.hedgerow("status")));

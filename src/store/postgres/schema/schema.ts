@@ -71,8 +71,7 @@ export async function createMissingTables(
   call: CallOptions,
 ): Promise<{ readonly catalog: DatabaseCatalog; readonly created: readonly string[] }> {
   const before = await readCatalog(lane, address, options, call);
-  for (const { problem, fix } of engineProblems(before))
-    options.logger?.warn(`${problem}: ${fix}`);
+  for (const { problem, fix } of engineProblems(before)) options.logger?.warn(`${problem}: ${fix}`);
   if (before.missing.length === 0) return { catalog: before, created: [] };
   const [fatal] = [...readOnlyProblems(before), ...encodingProblems(before)];
   if (fatal !== undefined) throw setupError(fatal.problem, fatal.fix);

@@ -122,4 +122,4 @@ export class HostPostgres {
 }
 
 /** The test's PostgreSQL has no certificate. */
-export const WITHOUT_TLS = { "&sslmode=require": "" };
+export const WITHOUT_TLS = { "sslmode=verify-full": "sslmode=disable" };

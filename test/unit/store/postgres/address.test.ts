@@ -137,5 +137,7 @@ test("the URL for doctor keeps the checks of the server, but no secret", () => {
     "postgres://a/db?schema=s&sslmode=verify-full&sslrootcert=%2Fca.pem",
   );
   expect(reportedAddress("postgres://me@a/db?ssl=true")).toBe("postgres://a/db?sslmode=require");
-  expect(reportedAddress("postgres://me@a/db?sslmode=disable")).toBe("postgres://a/db?sslmode=disable");
+  expect(reportedAddress("postgres://me@a/db?sslmode=disable")).toBe(
+    "postgres://a/db?sslmode=disable",
+  );
 });

@@ -59,7 +59,7 @@ type KeyState[T any] struct {
 	// Handles a message of [Client.SendToOwner], and returns the reply. Return [Reject] to refuse the message. The context is
 	// that of a [Handler]. Required.
 	OnMessage func(ctx context.Context, state *T, data []byte, step *Step) ([]byte, error)
-	// Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
+	// Handles the key's alarm, at least once. After an error it runs again, with pauses of up to 10 minutes.
 	OnAlarm func(ctx context.Context, state *T, step *Step) error
 	// Timeout of one call of OnAlarm. Its context then ends, and the call counts as failed. Default: 30 seconds.
 	AlarmTimeout time.Duration

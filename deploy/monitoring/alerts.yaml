@@ -261,7 +261,7 @@ groups:
       # A service that expects rejections can route phase="rejected" away.
       - alert: HedgerowQueuedCallsStuck
         expr: |
-          max by (namespace, job, prefix, phase) (last_over_time(hedgerow_inbox_calls{phase=~"stopped|rejected"}[3m])) > 0
+          max by (namespace, job, prefix, phase) (last_over_time(hedgerow_inbox_calls{phase=~"failed|stopped|rejected"}[3m])) > 0
             or label_replace(
               max by (namespace, job, prefix) (last_over_time(hedgerow_inbox_oldest_seconds[3m])) > 60,
               "phase", "late", "", "")

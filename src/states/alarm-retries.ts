@@ -1,18 +1,29 @@
 // The retry policies of alarms: their pauses, and their limits of attempts. An attempt ends without a result if the
 // handler's process crashes, or this node loses the key meanwhile.
 import type { AlarmPolicy } from "../api/step-runner.ts";
-import { FIRST_PAUSE_MS, MAX_ATTEMPTS } from "./stored-alarm.ts";
+import { FIRST_PAUSE_MS, type StoredAlarm } from "./stored-alarm.ts";
 
 export type RetryPolicy = Omit<AlarmPolicy, "timeoutMs">;
 
 /** An alarm has failed after this many attempts in a row without a result. Each may have killed a process. */
 export const MAX_UNENDED = 3;
 
-/** The policy of the alarm without a name. The pauses between its ten attempts add up to between 9 and 13 minutes. */
+/**
+ * A third crash in a row does not count if another handler was running and may have caused it. An alarm stops after
+ * this many such attempts all the same. That makes 19 crashes in a row, whose pauses add up to over 90 minutes.
+ */
+const MAX_UNDECIDED = 17;
+
+/**
+ * The attempts that an alarm gets beyond its policy's limit while they end without a result, since such an attempt
+ * may never have reached the handler.
+ */
+const EXTRA_ATTEMPTS = 9;
+
+/** The policy of queued calls and of the alarm without a name. It equals the default of named alarms. */
 export const PLAIN_RETRIES: RetryPolicy = {
-  attempts: MAX_ATTEMPTS,
+  attempts: Infinity,
   firstPauseMs: FIRST_PAUSE_MS,
-  // Only the extra attempts that `limitAfterCrash` allows have pauses that reach this limit.
   longestPauseMs: 600_000,
 };
 
@@ -22,22 +33,17 @@ export const PLAIN_RETRIES: RetryPolicy = {
  */
 export const UNHANDLED_RETRIES: RetryPolicy = { ...PLAIN_RETRIES, longestPauseMs: 3_600_000 };
 
-/**
- * Whether the alarm has had its last attempt. `unended` counts its latest attempts in a row that ended without a
- * result.
- */
-export function isExhausted(policy: RetryPolicy, attempts: number, unended: number): boolean {
+/** Whether an alarm with these counts has had its last attempt. */
+export function isExhausted(
+  policy: RetryPolicy,
+  { attempts = 0, unended = 0, undecided = 0 }: StoredAlarm,
+): boolean {
   if (unended === 0) return attempts >= policy.attempts;
-  return unended >= MAX_UNENDED || attempts >= limitAfterCrash(policy);
-}
-
-/**
- * The limit of attempts if the latest one ended without a result. That attempt may never have reached the handler, so
- * the alarm gets up to nine more than its policy allows. `MAX_UNENDED` alone is no bound, since a third crash in a
- * row is not counted if another handler was running and may have caused it.
- */
-function limitAfterCrash(policy: RetryPolicy): number {
-  return policy.attempts + MAX_ATTEMPTS - 1;
+  return (
+    unended >= MAX_UNENDED ||
+    undecided >= MAX_UNDECIDED ||
+    attempts >= policy.attempts + EXTRA_ATTEMPTS
+  );
 }
 
 /**

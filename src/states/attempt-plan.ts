@@ -88,7 +88,7 @@ export function planAttempt(
   if (before?.at === undefined) return { kind: "no_alarm" };
   if (before.at > now && !cue.force)
     return { kind: "not_due", dueInMs: Math.ceil(before.at - now) };
-  const { at, attempts = 0, unended = 0, ...rest } = before;
+  const { at, attempts = 0, unended = 0, undecided = 0, ...rest } = before;
   const isExcused =
     unended > 0 && planner.outages.haveInterrupted(key, now - at + maxCrashPauseMs(attempts));
   const excused = {
@@ -96,6 +96,7 @@ export function planAttempt(
     at,
     ...(attempts > 1 && { attempts: attempts - 1 }),
     ...(unended > 1 && { unended: unended - 1 }),
+    ...(undecided > 1 && { undecided: undecided - 1 }),
   };
   return planDueAlarm(planner, cue, key, stored, { name, before: isExcused ? excused : before });
 }
@@ -116,8 +117,7 @@ function planDueAlarm(
   if (declared?.has(name) === false) return { kind: "undeclared", alarm };
 
   const policy = name === PLAIN_ALARM ? PLAIN_RETRIES : declared?.get(name);
-  if (policy !== undefined && isExhausted(policy, attempts, unended))
-    return { kind: "exhausted", alarm };
+  if (policy !== undefined && isExhausted(policy, before)) return { kind: "exhausted", alarm };
 
   const timeoutMs = declared?.get(name)?.timeoutMs ?? runner.alarmTimeoutMs(prefix, key);
   if (policy === undefined || timeoutMs === null) {

@@ -1,5 +1,8 @@
 import type { CallOptions } from "../runtime/runtime.ts";
 
+/** After this many failures an alarm or a queued call is shown as failed, although its attempts may go on. */
+export const FAILED_AFTER = 10;
+
 /** An operator's calls on the table of queued calls. Those that read or change calls fail if the database has no such table. */
 export interface InboxAdminStore {
   exists(options?: CallOptions): Promise<boolean>;
@@ -46,6 +49,7 @@ export interface InboxCounts {
 export interface PrefixCalls {
   readonly prefix: string;
   readonly waiting: number;
+  readonly failed: number;
   readonly stopped: number;
   readonly rejected: number;
   readonly oldestSeconds: number;

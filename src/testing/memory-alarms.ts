@@ -62,7 +62,7 @@ export class MemoryAlarms {
     const policy = this.policies?.get(alarm.name) ?? PLAIN_RETRIES;
     alarm.attempts++;
     alarm.retryAt = this.clock.nowMs() + pauseAfter(policy, alarm.attempts, 0);
-    if (isExhausted(policy, alarm.attempts, 0)) this.remove(alarm.name);
+    if (isExhausted(policy, { attempts: alarm.attempts })) this.remove(alarm.name);
   }
 
   /** Moves each failing alarm to the end of its pause, as a node does at the failure. */

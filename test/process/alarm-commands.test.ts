@@ -34,7 +34,7 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
   const error = expect.stringContaining(DECLINED);
   expect((await listed("list")).alarms).toEqual([
     { key: "games/7", phase: "late", time: expect.stringMatching(/Z$/), attempts: 0, error: null },
-    { key: "orders/1", phase: "failed", time: null, attempts: 10, error },
+    { key: "orders/1", phase: "failed", time: expect.stringMatching(/Z$/), attempts: 10, error },
   ]);
   expect((await alarms()).stdout.split("\n")).toEqual([
     "PREFIX   PENDING  LATE  FAILED  RETRYING",
@@ -45,7 +45,7 @@ test("alarms and doctor show late and failed alarms, and the runbook's commands 
     "",
     expect.stringMatching(/^KEY +PHASE +DUE +ATTEMPTS +ERROR$/),
     expect.stringMatching(/^games\/7 +late +\S+Z +0$/),
-    expect.stringMatching(`^orders/1 +failed +- +10 .*${DECLINED}$`),
+    expect.stringMatching(`^orders/1 +failed +\\S+Z +10 .*${DECLINED}$`),
     "",
   ]);
   expect(await keysOf("--late")).toEqual(["games/7"]);

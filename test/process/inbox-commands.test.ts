@@ -47,7 +47,7 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
     const [overview = "", calls = ""] = runbookLines("inbox calls");
     const { stdout } = await run(overview, TOKENS.ro);
     expect(stdout).toMatch(
-      /^subs\/ +4 +2 +1 +3\d{3}s for "subs\/1"\n\(unserved\) +1 +0 +0 .*"sbus\/7"$/m,
+      /^subs\/ +4 +0 +2 +1 +3\d{3}s for "subs\/1"\n\(unserved\) +1 +0 +0 +0 .*"sbus\/7"$/m,
     );
     expect(stdout).toMatch(
       new RegExp(`^subs/10 +${ids.neighbor} +stopped .* 10 .*"pay".*${DECLINED}`, "m"),
@@ -72,6 +72,19 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
     expect((await json("inbox --waiting")).calls).toMatchObject([{ key: "sbus/7" }]);
     expect(await json("inbox discard sbus/7 --all")).toEqual({ key: "sbus/7", discarded: 1 });
     expect(await findings()).toEqual(["0 waiting, none late, stopped or rejected"]);
+  });
+
+  test("after ten attempts the list, doctor and the metrics show a call as failed, and a retry ends its pause", async () => {
+    const { url, ids, untilPaid, repair } = await startTroubledCalls("failed");
+    const { json, findings, untilCounted } = operatorAt(url);
+    expect((await json("inbox")).prefixes[0]).toMatchObject({ waiting: 4, failed: 2, stopped: 0 });
+    const [first] = (await json("inbox calls subs/1")).calls;
+    expect(first).toMatchObject({ id: ids.stopped, phase: "failed", attempts: 10 });
+    expect(await findings()).toContainEqual(expect.stringContaining("FAIL 2 failed under subs/"));
+    expect(await untilCounted()).toContain('hedgerow_inbox_calls{prefix="subs/",phase="failed"} 2');
+    repair();
+    expect(await json("inbox retry subs/1")).toMatchObject({ retried: 1 });
+    await untilPaid("1", 2, 3);
   });
 
   test("retry-all runs the stopped calls of a prefix across pages, but no rejected call and no other prefix's", async () => {

@@ -25,10 +25,10 @@ export async function startWithTokens(store: string, options: HedgerowOptions) {
 }
 
 /**
- * `subs/1` has a rejected payment of 1. It and `subs/10` have a stopped payment of 2, and one of 3 behind it. `sbus/7` has a
+ * `subs/1` has a rejected payment of 1. It and `subs/10` have a payment of 2 in this `phase`, and one of 3 behind it. `sbus/7` has a
  * call that no cluster serves. No actor has a state. After `repair`, all payments succeed.
  */
-export async function startTroubledCalls() {
+export async function startTroubledCalls(phase: "stopped" | "failed" = "stopped") {
   let isRepaired = false;
   const Account = actor({
     prefix: "subs/",
@@ -58,9 +58,11 @@ export async function startTroubledCalls() {
     UPDATE ${INBOX} SET queued_at = queued_at - interval '1 hour'`);
   const { node, url } = await startWithTokens(database.url, { shards: 3, actors: [Account] });
   await until(
-    "two calls have stopped",
-    async () => (await rows()).filter(({ stopped }) => stopped).length === 2,
+    "two calls have failed",
+    async () => (await rows()).filter(({ attempts }) => attempts === 10).length === 2,
   );
+  // Real crashes would end this process.
+  if (phase === "stopped") await owner(`UPDATE ${INBOX} SET stopped = true WHERE attempts = 10`);
   const untilPaid = (id: string, ...cents: number[]) =>
     until(`subs/${id} has paid ${cents}`, async () =>
       Bun.deepEquals((await node.actor(Account, id).state()).paid, cents),

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// A real node's defaults for retries. plainAttempts is the limit of attempts for the alarm without a name.
+// A real node's defaults for retries.
 const (
-	plainAttempts       = 10
 	defaultFirstPause   = time.Second
 	defaultLongestPause = 10 * time.Minute
 )
@@ -22,11 +21,7 @@ func (k *OfflineKey[T]) countFailure(alarm *offlineAlarm) {
 	longest := cmp.Or(time.Duration(declared.GetLongestPauseMs())*time.Millisecond, max(defaultLongestPause, first))
 	alarm.attempts++
 	alarm.retryTime = k.now.Add(pauseAfter(alarm.attempts, first, longest))
-	limit := declared.GetAttempts()
-	if alarm.name == plainAlarm {
-		limit = plainAttempts
-	}
-	if alarm.attempts == limit {
+	if alarm.attempts == declared.GetAttempts() {
 		delete(k.alarms, alarm.name)
 	}
 }

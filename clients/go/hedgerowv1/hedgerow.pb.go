@@ -33,7 +33,7 @@ const (
 	AlarmPhase_ALARM_PHASE_PENDING AlarmPhase = 1
 	// The alarm has been due for over 10 seconds, and its handler does not run.
 	AlarmPhase_ALARM_PHASE_LATE AlarmPhase = 2
-	// The alarm fires no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
+	// The alarm fires no more until RetryAlarms. Or it has failed ten times, and its attempts go on.
 	AlarmPhase_ALARM_PHASE_FAILED AlarmPhase = 3
 )
 
@@ -258,7 +258,10 @@ type StatusResponse struct {
 	// Identifies the table in which this node looks for queued calls, until the database's server restarts. It is the
 	// SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as `shop.hedgerow."logtable_inbox"`.
 	// Empty if the store has no queued calls. Absent without `ask_inbox`, and on nodes before 0.11.0.
-	InboxId       *string `protobuf:"bytes,16,opt,name=inbox_id,json=inboxId,proto3,oneof" json:"inbox_id,omitempty"`
+	InboxId *string `protobuf:"bytes,16,opt,name=inbox_id,json=inboxId,proto3,oneof" json:"inbox_id,omitempty"`
+	// Whether the database is a restored backup or a copy, so alarms, queued calls and cron jobs wait for
+	// `hedgerow restore release`.
+	RestoreHold   bool `protobuf:"varint,17,opt,name=restore_hold,json=restoreHold,proto3" json:"restore_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -403,6 +406,13 @@ func (x *StatusResponse) GetInboxId() string {
 		return *x.InboxId
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetRestoreHold() bool {
+	if x != nil {
+		return x.RestoreHold
+	}
+	return false
 }
 
 // The workers of nodes with `--workers`.
@@ -15745,7 +15755,9 @@ type QueuedCallCounts struct {
 	// The key of that call. Empty if no call waits.
 	OldestKey string `protobuf:"bytes,6,opt,name=oldest_key,json=oldestKey,proto3" json:"oldest_key,omitempty"`
 	// Whether there are over 10,000 calls. The other fields then come from a sample.
-	Estimated     bool `protobuf:"varint,7,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	Estimated bool `protobuf:"varint,7,opt,name=estimated,proto3" json:"estimated,omitempty"`
+	// Waiting calls that have failed ten times, and are still retried.
+	Failed        uint32 `protobuf:"varint,8,opt,name=failed,proto3" json:"failed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15827,6 +15839,13 @@ func (x *QueuedCallCounts) GetEstimated() bool {
 		return x.Estimated
 	}
 	return false
+}
+
+func (x *QueuedCallCounts) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
 }
 
 type ListQueuedCallsRequest struct {
@@ -15973,8 +15992,8 @@ type QueuedCallStatus struct {
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The message, as the service has queued it.
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	// `waiting`; `late` after 10 seconds; `retrying` after a failed attempt; `stopped` until an operator retries or discards
-	// the call; or `rejected` by its handler.
+	// `waiting`; `late` after 10 seconds; `retrying` after a failed attempt; `failed` after ten, while the retries go on;
+	// `stopped` after crashes, until an operator retries or discards the call; or `rejected` by its handler.
 	Phase string `protobuf:"bytes,4,opt,name=phase,proto3" json:"phase,omitempty"`
 	// When the call was queued, by the database's clock.
 	Queued *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=queued,proto3" json:"queued,omitempty"`
@@ -16436,7 +16455,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0e_ask_readinessB\x10\n" +
 	"\x0e_ask_processesB\f\n" +
 	"\n" +
-	"_ask_inbox\"\xc6\x05\n" +
+	"_ask_inbox\"\xe9\x05\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -16455,7 +16474,8 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fhandler_gaps\x18\r \x03(\v2\x17.hedgerow.v1.HandlerGapR\vhandlerGaps\x12\x19\n" +
 	"\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01\x128\n" +
 	"\aworkers\x18\x0f \x01(\v2\x19.hedgerow.v1.WorkerReportH\x03R\aworkers\x88\x01\x01\x12\x1e\n" +
-	"\binbox_id\x18\x10 \x01(\tH\x04R\ainboxId\x88\x01\x01B\n" +
+	"\binbox_id\x18\x10 \x01(\tH\x04R\ainboxId\x88\x01\x01\x12!\n" +
+	"\frestore_hold\x18\x11 \x01(\bR\vrestoreHoldB\n" +
 	"\n" +
 	"\b_problemB\t\n" +
 	"\a_attachB\b\n" +
@@ -17665,7 +17685,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\x12\x10\n" +
 	"\x03fix\x18\x02 \x01(\tR\x03fix\x12\x1d\n" +
 	"\n" +
-	"is_warning\x18\x03 \x01(\bR\tisWarning\"\xde\x01\n" +
+	"is_warning\x18\x03 \x01(\bR\tisWarning\"\xf6\x01\n" +
 	"\x10QueuedCallCounts\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x18\n" +
@@ -17674,7 +17694,8 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0eoldest_seconds\x18\x05 \x01(\x01R\roldestSeconds\x12\x1d\n" +
 	"\n" +
 	"oldest_key\x18\x06 \x01(\tR\toldestKey\x12\x1c\n" +
-	"\testimated\x18\a \x01(\bR\testimated\"\x8a\x01\n" +
+	"\testimated\x18\a \x01(\bR\testimated\x12\x16\n" +
+	"\x06failed\x18\b \x01(\rR\x06failed\"\x8a\x01\n" +
 	"\x16ListQueuedCallsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1a\n" +

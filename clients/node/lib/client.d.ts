@@ -2395,6 +2395,13 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      * @generated from field: optional string inbox_id = 16;
      */
     inboxId?: string | undefined;
+    /**
+     * Whether the database is a restored backup or a copy, so alarms, queued calls and cron jobs wait for
+     * `hedgerow restore release`.
+     *
+     * @generated from field: bool restore_hold = 17;
+     */
+    restoreHold: boolean;
 };
 /**
  * Describes the message hedgerow.v1.StatusResponse.
@@ -9296,6 +9303,12 @@ type QueuedCallCounts = Message<"hedgerow.v1.QueuedCallCounts"> & {
      * @generated from field: bool estimated = 7;
      */
     estimated: boolean;
+    /**
+     * Waiting calls that have failed ten times, and are still retried.
+     *
+     * @generated from field: uint32 failed = 8;
+     */
+    failed: number;
 };
 /**
  * Describes the message hedgerow.v1.QueuedCallCounts.
@@ -9389,8 +9402,8 @@ type QueuedCallStatus = Message<"hedgerow.v1.QueuedCallStatus"> & {
      */
     message: string;
     /**
-     * `waiting`; `late` after 10 seconds; `retrying` after a failed attempt; `stopped` until an operator retries or discards
-     * the call; or `rejected` by its handler.
+     * `waiting`; `late` after 10 seconds; `retrying` after a failed attempt; `failed` after ten, while the retries go on;
+     * `stopped` after crashes, until an operator retries or discards the call; or `rejected` by its handler.
      *
      * @generated from field: string phase = 4;
      */
@@ -9595,7 +9608,7 @@ declare enum AlarmPhase {
      */
     LATE = 2,
     /**
-     * The alarm fires no more until RetryAlarms. Or it has a name, has failed ten times, and its attempts go on.
+     * The alarm fires no more until RetryAlarms. Or it has failed ten times, and its attempts go on.
      *
      * @generated from enum value: ALARM_PHASE_FAILED = 3;
      */

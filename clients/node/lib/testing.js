@@ -1817,24 +1817,22 @@ var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS];
 // src/states/stored-alarm.ts
 var MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
 var FIRST_PAUSE_MS = 1000;
-var MAX_ATTEMPTS2 = 10;
 var MAX_DATE_MS = Date.UTC(9999, 11, 31);
 
 // src/states/alarm-retries.ts
 var MAX_UNENDED = 3;
+var MAX_UNDECIDED = 17;
+var EXTRA_ATTEMPTS = 9;
 var PLAIN_RETRIES = {
-  attempts: MAX_ATTEMPTS2,
+  attempts: Infinity,
   firstPauseMs: FIRST_PAUSE_MS,
   longestPauseMs: 600000
 };
 var UNHANDLED_RETRIES = { ...PLAIN_RETRIES, longestPauseMs: 3600000 };
-function isExhausted(policy, attempts, unended) {
+function isExhausted(policy, { attempts = 0, unended = 0, undecided = 0 }) {
   if (unended === 0)
     return attempts >= policy.attempts;
-  return unended >= MAX_UNENDED || attempts >= limitAfterCrash(policy);
-}
-function limitAfterCrash(policy) {
-  return policy.attempts + MAX_ATTEMPTS2 - 1;
+  return unended >= MAX_UNENDED || undecided >= MAX_UNDECIDED || attempts >= policy.attempts + EXTRA_ATTEMPTS;
 }
 function pauseAfter(policy, attempt, random) {
   return Math.min(policy.longestPauseMs, policy.firstPauseMs * 2 ** (attempt - 1) * (1 + random / 2));
@@ -1882,7 +1880,7 @@ class MemoryAlarms {
     const policy = this.policies?.get(alarm.name) ?? PLAIN_RETRIES;
     alarm.attempts++;
     alarm.retryAt = this.clock.nowMs() + pauseAfter(policy, alarm.attempts, 0);
-    if (isExhausted(policy, alarm.attempts, 0))
+    if (isExhausted(policy, { attempts: alarm.attempts }))
       this.remove(alarm.name);
   }
   applyPauses() {

@@ -60,6 +60,8 @@ async function readProblems(client: FullClient, counts: QueuedCallCounts): Promi
   const fix = 'read the errors with "hedgerow inbox", then retry or discard the calls';
   const problems: Finding[] = [];
   if (stopped > 0) problems.push(failed("inbox", `${stopped} stopped under ${prefix}`, fix));
+  if (counts.failed > 0)
+    problems.push(failed("inbox", `${counts.failed} failed under ${prefix}`, fix));
   if (oldestSeconds > LATE_SECONDS && waiting > stopped) {
     const problem = `${waitingText(counts)} waiting under ${prefix}, the oldest ${oldestText(counts)}`;
     const [first] = (await client.listQueuedCalls({ key: oldestKey, limit: 1 })).calls;

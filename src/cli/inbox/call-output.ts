@@ -33,10 +33,12 @@ export function callJson(call: QueuedCallStatus): object {
 }
 
 export function countsJson(counts: QueuedCallCounts): object {
-  const { prefix, waiting, stopped, rejected, oldestSeconds, oldestKey, estimated } = counts;
+  const { prefix, waiting, failed, stopped, rejected, oldestSeconds, oldestKey, estimated } =
+    counts;
   return {
     prefix,
     waiting,
+    failed,
     stopped,
     rejected,
     oldestSeconds,
@@ -49,11 +51,12 @@ export function countsTable(all: readonly QueuedCallCounts[]): string {
   const rows = all.map((counts) => [
     counts.prefix || "(unserved)",
     waitingText(counts),
+    `${counts.failed}`,
     `${counts.stopped}`,
     `${counts.rejected}`,
     counts.waiting === 0 ? "-" : oldestText(counts),
   ]);
-  return table([["PREFIX", "WAITING", "STOPPED", "REJECTED", "OLDEST"], ...rows]);
+  return table([["PREFIX", "WAITING", "FAILED", "STOPPED", "REJECTED", "OLDEST"], ...rows]);
 }
 
 export function waitingText({ waiting, estimated }: QueuedCallCounts): string {

@@ -1,8 +1,9 @@
 // Computes the values of a queued call's row. Nothing here waits or writes.
 import { maskSecrets, storedError } from "../../runtime/secrets.ts";
+import { FAILED_AFTER } from "../../store/inbox-admin-ports.ts";
 import type { CallProgress, StoredCall, WaitingCall } from "../../store/inbox-ports.ts";
 import { MAX_UNENDED, PLAIN_RETRIES, pauseAfter } from "../alarm-retries.ts";
-import { FIRST_PAUSE_MS, MAX_ATTEMPTS } from "../stored-alarm.ts";
+import { FIRST_PAUSE_MS } from "../stored-alarm.ts";
 
 /** Milliseconds that the handler of a queued call may take. */
 export const CALL_TIMEOUT_MS = 30_000;
@@ -41,8 +42,9 @@ export function waitMsOf({ ageMs }: WaitingCall): number {
   return Math.ceil(Math.min(WAIT_MS.max, Math.max(WAIT_MS.min, WAIT_MS.shareOfAge * ageMs)));
 }
 
-export function hasUsedAllAttempts({ attempts, unended }: Counts): boolean {
-  return attempts >= MAX_ATTEMPTS || unended >= MAX_UNENDED;
+/** Whether the call must stop. Only crashes stop it: after failures it is retried without a limit. */
+export function hasCrashedTooOften({ unended }: Counts): boolean {
+  return unended >= MAX_UNENDED;
 }
 
 /**
@@ -56,13 +58,13 @@ export function isDeciding({ unended }: Counts): boolean {
 /**
  * Returns the values to store before an attempt. They count it as crashed in advance, since a crash may leave no chance
  * to write. After two crashes in a row, a third stops the call only if it ran alone (`isAlone`), since another handler
- * may otherwise be the cause. If it does not run alone, `attempts` is raised instead, so the call still stops at
- * `MAX_ATTEMPTS`.
+ * may otherwise be the cause. If it does not run alone, `attempts` is raised instead. From the tenth attempt on the
+ * third crash always counts, or a call that kills a busy process would do so for ever.
  */
 export function begunProgress(call: StoredCall, isAlone: boolean): CallProgress {
   const { attempts, unended, error } = call;
   const counts =
-    isDeciding(call) && !isAlone
+    isDeciding(call) && !isAlone && attempts + 1 < FAILED_AFTER
       ? { attempts: attempts + 1, unended }
       : { attempts, unended: unended + 1 };
   return { ...counts, error, dueInMs: FIRST_PAUSE_MS };
@@ -78,7 +80,7 @@ export function failedProgress(
   random: number,
 ): CallProgress {
   const failed = { attempts, unended, error: storedError(error) };
-  if (hasUsedAllAttempts(failed)) return { ...failed, dueInMs: 0, end: "stopped" };
+  if (hasCrashedTooOften(failed)) return { ...failed, dueInMs: 0, end: "stopped" };
   return {
     ...failed,
     dueInMs: Math.ceil(pauseAfter(PLAIN_RETRIES, Math.max(1, attempts), random)),

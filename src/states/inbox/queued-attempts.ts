@@ -28,7 +28,7 @@ import {
   type CallResult,
   DONE,
   failedProgress,
-  hasUsedAllAttempts,
+  hasCrashedTooOften,
   isDeciding,
   postponedProgress,
   rejectedProgress,
@@ -134,7 +134,7 @@ export class QueuedAttempts {
       outages.haveInterrupted(key, read.overdueMs + maxCrashPauseMs(read.attempts));
     const call = isExcused ? { ...read, unended: read.unended - 1 } : read;
     const row = new CallRow(inbox, call);
-    if (hasUsedAllAttempts(call))
+    if (hasCrashedTooOften(call))
       return await this.#fail(row, call, unendedMessageOf(key, call.error ?? ""));
     const refusal = this.#refusalOf(prefix, key, loaded);
     if (refusal !== null) return await this.#rest(prefix, row, refusal, "node");

@@ -54,13 +54,8 @@ const ATTEMPTS: Case[] = [
     ],
   },
   {
-    name: "the alarm without a name has ten attempts",
-    moves: [
-      call(`on:plain:fail set:plain:${HOUR}`, "0"),
-      ...failRings("plain", 10, HOUR),
-      ring("plain", "not_found"),
-      pending(),
-    ],
+    name: "the alarm without a name has no limit of attempts",
+    moves: [call(`on:plain:fail set:plain:${HOUR}`, "0"), ...failRings("plain", 12, HOUR)],
   },
   ...["plain", "a"].map((name) => ({
     name: `a due time keeps the count of the failing alarm ${name}`,

@@ -25,7 +25,7 @@ testInBrowser(
     await enterToken(page, TOKENS.ro);
     await shown("#actors-concerns", /2 stopped calls.*waited for 1 h.*1 rejected call.*sbus\/7/);
     await page.locator("#actors-concerns a").first().click();
-    await shown("#inbox", /Waiting4Stopped2Rejected1.*Served by no cluster.*too_low/);
+    await shown("#inbox", /Waiting4Failed0Stopped2Rejected1.*Served by no cluster.*too_low/);
     await expectUsable();
     await page.locator("#inbox li a").first().click();
     await shown("#value", "This key has no state yet.");

@@ -101,6 +101,9 @@ POSTGRES.describe(`${RELEASE_30618175.name} on PostgreSQL`, () => {
       for (const key of ["subs/stopped", "subs/failing", "subs/early"])
         await until(`${key} has an error`, async () => (await writer.callsOf(key))[0]?.error);
       await writer.stop();
+      // The older release stops a call after ten failures, and this one only after crashes.
+      if (writing === "current")
+        await sql("UPDATE hedgerow.logtable_inbox SET stopped = true WHERE id = $1", [stopped]);
       await queue("subs/rejected", "pay", 4);
 
       const reader = await startPod(newer, store, true);

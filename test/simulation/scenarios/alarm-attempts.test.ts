@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError, Rejected } from "../../../src/errors.ts";
 import { RelayError } from "../../../src/messaging/relay-error.ts";
 import type { KeySteps } from "../../../src/states/key-steps.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS, healthOf } from "../../../src/states/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { ALARM_TIMEOUT_MS, KEY, StepStory, untilAborted } from "./step-story.ts";
 
@@ -78,7 +78,7 @@ test("an alarm that sets the next one begins again with its first attempt", () =
   expect([story.game?.rings, story.alarm]).toEqual([1, { at: expect.any(Number) }]);
 });
 
-test("the pauses of a failing alarm double, ten attempts fail it, and a later setAlarm replaces it", () => {
+test("the pauses of a failing alarm double, ten attempts show it as failed, and a later setAlarm replaces it", () => {
   const story = new StepStory({ nodes: 1 });
   story.handlers.onAlarm = fail;
   story.send("alarm:0");
@@ -92,8 +92,8 @@ test("the pauses of a failing alarm double, ten attempts fail it, and a later se
     story.cluster.jump(story.owner.machine, at - story.wallMs + 1);
     expect(story.value(story.steps.ring(KEY, 0))).toEqual({ kind: "failed", error: "broken" });
   }
-  expect(story.alarm).toEqual({ attempts: 10, error: "broken" });
-  expect(story.value(story.steps.ring(KEY, 0, FORCE))).toEqual({ kind: "no_alarm" });
+  expect(story.alarm).toEqual({ at: expect.any(Number), attempts: 10, error: "broken" });
+  expect(healthOf(story.alarm ?? {})).toBe("failed");
   expect(story.warnings.filter(({ fields }) => fields?.error === "broken")).toEqual([
     { text: "an alarm's attempt has failed", fields: { key: KEY, attempts: 1, error: "broken" } },
     {
@@ -104,6 +104,47 @@ test("the pauses of a failing alarm double, ten attempts fail it, and a later se
   expect([story.send("move"), story.alarm?.attempts]).toEqual(["1", 10]);
   story.send("alarm:60000");
   expect([story.game?.rings, story.alarm]).toEqual([0, { at: expect.any(Number) }]);
+});
+
+test("an alarm whose provider is down for two hours is retried every ten minutes, and then succeeds", () => {
+  const story = new StepStory({ nodes: 1 });
+  const upAt = story.wallMs + 7_200_000;
+  story.handlers.onAlarm = () => story.wallMs >= upAt || fail();
+  story.send("alarm:0");
+  story.pass(500);
+  while (story.alarm !== null) {
+    const pauseMs = (story.alarm.at ?? Infinity) - story.wallMs;
+    expect(pauseMs).toBeLessThanOrEqual(600_001);
+    story.cluster.jump(story.owner.machine, pauseMs + 1);
+    story.value(story.steps.ring(KEY, 0));
+  }
+  expect(story.handlers.attempts.length).toBeGreaterThan(19);
+  expect(story.game?.rings).toBe(1);
+});
+
+test("an alarm that has stopped gets no further attempt", () => {
+  const story = new StepStory();
+  story.put("{}");
+  story.put({ attempts: 10, error: "broken" }, ALARM_ROWS + KEY);
+  expect(story.value(story.steps.ring(KEY, 0, FORCE))).toEqual({ kind: "no_alarm" });
+});
+
+test("an alarm that keeps killing its node beside other steps stops after 19 crashes in a row, however often it has failed before", () => {
+  const story = new StepStory({ nodes: 1 });
+  const node = story.owner;
+  story.handlers.onAlarm = () => new Promise(() => {});
+  story.put("{}");
+  story.put({ at: story.wallMs, attempts: 30, error: "broken" }, ALARM_ROWS + KEY);
+  for (let crashes = 0; story.alarm?.at !== undefined && crashes < 25; crashes++) {
+    story.untilAttempts(crashes + 1, 20_000);
+    story.value(story.start("move", {}, `${KEY}0`));
+    story.cluster.crash(node);
+    story.cluster.jump(node.machine, 600_000);
+    story.pass(10_000);
+    story.cluster.restart(node);
+    story.pass(10_000);
+  }
+  expect(story.alarm).toEqual({ attempts: 49, error: expect.stringContaining("without a result") });
 });
 
 test("a rejection fails an alarm's attempt, and a forced attempt leaves the alarm its time", () => {

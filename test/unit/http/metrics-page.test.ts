@@ -52,7 +52,14 @@ async function documented(): Promise<string[][]> {
 
 /** The gauges of an empty inbox. A node has their labels only on PostgreSQL, which the quick tests do without. */
 async function inboxPage(): Promise<string> {
-  const none = { waiting: 0, stopped: 0, rejected: 0, oldestSeconds: 0, estimated: false };
+  const none = {
+    waiting: 0,
+    failed: 0,
+    stopped: 0,
+    rejected: 0,
+    oldestSeconds: 0,
+    estimated: false,
+  };
   const count = async () => ({ prefixes: [], unserved: { ...none, prefix: "", oldestKey: "" } });
   const gauges = new InboxMetrics({
     clock: new ManualClock(),

@@ -52,6 +52,7 @@ function countFacts(counts: QueuedCountsJson): Child[] {
   const {
     prefix,
     waiting = 0,
+    failed = 0,
     stopped = 0,
     rejected = 0,
     oldestSeconds = 0,
@@ -62,6 +63,7 @@ function countFacts(counts: QueuedCountsJson): Child[] {
     element("h3", {}, prefix || "Served by no cluster", counts.estimated ? " (estimated)" : null),
     facts({
       Waiting: number(waiting),
+      Failed: number(failed),
       Stopped: number(stopped),
       Rejected: number(rejected),
       Oldest: key
@@ -81,6 +83,11 @@ function concernsOf(counts: QueuedCountsJson): Concern[] {
   if (!prefix) return concern("unserved", waiting, "No cluster has a state prefix for this key.");
   const isLate = oldestSeconds > LATE_SECONDS && waiting > stopped;
   return [
+    ...concern(
+      "failed",
+      counts.failed ?? 0,
+      "A failed call has had ten attempts, and is still retried.",
+    ),
     ...concern("stopped", stopped, "A stopped call holds up its actor's later queued calls."),
     ...concern(
       "queued",

@@ -6,7 +6,7 @@ import { fullTime } from "./time.ts";
 /** Calls that a view lists. The command line lists all. */
 export const MAX_LISTED = 20;
 const SHOWN_CHARACTERS = 300;
-const TONES: Readonly<Record<string, string>> = { waiting: "good", stopped: "bad" };
+const TONES: Readonly<Record<string, string>> = { waiting: "good", failed: "bad", stopped: "bad" };
 const UNKNOWN_OUTCOME =
   "The calls may have been changed: close this dialog, and look at them before you repeat the change.";
 

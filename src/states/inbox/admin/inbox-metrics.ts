@@ -35,8 +35,8 @@ export class InboxMetrics {
     const { clock, isReporter } = this.options;
     if (!isReporter()) this.#counts = [];
     else if (clock.now() >= this.#readAt) void this.#read();
-    const calls = this.#counts.flatMap(({ prefix, waiting, stopped, rejected }) =>
-      Object.entries({ waiting, stopped, rejected }).map(([phase, value]) => ({
+    const calls = this.#counts.flatMap(({ prefix, waiting, failed, stopped, rejected }) =>
+      Object.entries({ waiting, failed, stopped, rejected }).map(([phase, value]) => ({
         labels: { prefix, phase },
         value,
       })),
@@ -47,7 +47,7 @@ export class InboxMetrics {
     }));
     return metrics`
       gauge hedgerow_inbox_calls ${calls}
-        Queued calls: waiting, of these stopped, and rejected. Estimated beyond 10,000. One node only.
+        Queued calls: waiting, of these failed (ten times) or stopped, and rejected. Estimated beyond 10,000. One node only.
       gauge hedgerow_inbox_oldest_seconds ${ages}
         Age of the oldest waiting call. One node only.`;
   }

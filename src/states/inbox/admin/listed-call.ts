@@ -2,7 +2,11 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { usageError } from "../../../errors.ts";
 import type { QueuedCallStatusSchema } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { timestampOf } from "../../../rpc/timestamp.ts";
-import type { CallPosition, ListedCall } from "../../../store/inbox-admin-ports.ts";
+import {
+  type CallPosition,
+  FAILED_AFTER,
+  type ListedCall,
+} from "../../../store/inbox-admin-ports.ts";
 
 /** Operators see a queued call as late once it has waited for more than this many seconds. */
 export const LATE_SECONDS = 10;
@@ -23,6 +27,7 @@ export function callToWire(call: ListedCall): MessageInitShape<typeof QueuedCall
 function phaseOf({ rejected, stopped, attempts, ageSeconds }: ListedCall): string {
   if (rejected) return "rejected";
   if (stopped) return "stopped";
+  if (attempts >= FAILED_AFTER) return "failed";
   if (attempts > 0) return "retrying";
   return ageSeconds > LATE_SECONDS ? "late" : "waiting";
 }

@@ -3,7 +3,7 @@ import type { InboxStore } from "../../inbox-ports.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { GuardedWriter, writeGuard } from "../connection/guarded-writer.ts";
 import type { Tables } from "../schema/tables.ts";
-import { AGE, countCalls } from "./inbox-counts.ts";
+import { AGE, countCalls, FAILED_ATTEMPTS } from "./inbox-counts.ts";
 import type { InboxSetup } from "./inbox-setup.ts";
 import { isWaitingAmong } from "./inbox-statements.ts";
 
@@ -12,9 +12,6 @@ const PAGE_BYTES = 256 * 1024;
 
 /** The calls of the key $1 with the id $2. A null id matches all. */
 const CHOSEN = "key = $1 AND ($2::uuid IS NULL OR id = $2::uuid)";
-/** Includes the crashes. Until the call has stopped, its last attempt without a result may still be running. */
-const FAILED_ATTEMPTS =
-  "attempts + CASE WHEN stopped THEN unended ELSE greatest(unended - 1, 0) END";
 /** The new transaction id makes the drainer's next poll find the row. */
 const NEW_ATTEMPTS =
   "stopped = false, attempts = 0, unended = 0, due_at = NULL, ended_at = NULL, xid = DEFAULT";

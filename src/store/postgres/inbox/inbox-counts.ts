@@ -1,6 +1,6 @@
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import { timeLeft } from "../../calls.ts";
-import type { InboxCounts, PrefixCalls } from "../../inbox-admin-ports.ts";
+import { FAILED_AFTER, type InboxCounts, type PrefixCalls } from "../../inbox-admin-ports.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { pastPrefix, quoteText } from "../sql.ts";
 
@@ -12,6 +12,11 @@ const SAMPLED_PAGES = 500;
 /** A row's age in seconds. */
 export const AGE = "greatest(0, extract(epoch FROM statement_timestamp() - queued_at))::float8";
 
+/** Includes the crashes. Until the call has stopped, its last attempt without a result may still be running. */
+export const FAILED_ATTEMPTS =
+  "attempts + CASE WHEN stopped THEN unended ELSE greatest(unended - 1, 0) END";
+const TALLIED = "key, queued_at, attempts, unended, stopped, rejected";
+
 /** The keys from `low` up to, but not including, `high`. null: up to the end. */
 interface KeyRange {
   readonly low: string;
@@ -22,6 +27,7 @@ type Tally = Omit<PrefixCalls, "prefix">;
 
 const NO_CALLS: Tally = {
   waiting: 0,
+  failed: 0,
   stopped: 0,
   rejected: 0,
   oldestSeconds: 0,
@@ -74,6 +80,7 @@ function combine(tallies: readonly Tally[], merge: (a: number, b: number) => num
       a.waiting === 0 || b.oldestSeconds > a.oldestSeconds ? b : a;
     return {
       waiting: merge(a.waiting, b.waiting),
+      failed: merge(a.failed, b.failed),
       stopped: merge(a.stopped, b.stopped),
       rejected: merge(a.rejected, b.rejected),
       oldestSeconds,
@@ -94,7 +101,8 @@ function rangesTable(table: string): string {
 function tallyColumns(weight: string): string {
   const count = (condition: string) =>
     `(count(*) FILTER (WHERE ${condition}) * ${weight})::integer`;
-  return `${count("NOT rejected")} AS waiting, ${count("stopped")} AS stopped, ${count("rejected")} AS rejected,
+  const failed = `NOT (stopped OR rejected) AND ${FAILED_ATTEMPTS} >= ${FAILED_AFTER}`;
+  return `${count("NOT rejected")} AS waiting, ${count(failed)} AS failed, ${count("stopped")} AS stopped, ${count("rejected")} AS rejected,
     coalesce(max(${AGE}) FILTER (WHERE NOT rejected), 0) AS "oldestSeconds",
     coalesce((array_agg(key ORDER BY queued_at) FILTER (WHERE NOT rejected))[1], '') AS "oldestKey"`;
 }
@@ -106,7 +114,7 @@ function tallyColumns(weight: string): string {
 function countStatement(table: string): string {
   const tally = (condition: string, order: string) => `
     SELECT ${tallyColumns("1")}, count(*) > ${MAX_COUNTED} AS estimated
-    FROM (SELECT key, queued_at, stopped, rejected FROM ${table} WHERE key >= low AND key < high AND ${condition}
+    FROM (SELECT ${TALLIED} FROM ${table} WHERE key >= low AND key < high AND ${condition}
       ORDER BY ${order} LIMIT (SELECT ${MAX_COUNTED + 1})) AS calls`;
   const tallies = [
     tally("NOT rejected", "key, rejected, seq"),
@@ -125,8 +133,8 @@ function sampleStatement(table: string): string {
   return `WITH ${rangesTable(table)},
     scale AS (SELECT greatest(1, ${pages} / ${SAMPLED_PAGES}) AS weight),
     sample AS MATERIALIZED (
-      SELECT key, queued_at, stopped, rejected FROM ${table} TABLESAMPLE SYSTEM (100 / (SELECT weight FROM scale)))
-    SELECT position, ${["waiting", "stopped", "rejected"].map(common).join(", ")}, "oldestSeconds", "oldestKey", true AS estimated
+      SELECT ${TALLIED} FROM ${table} TABLESAMPLE SYSTEM (100 / (SELECT weight FROM scale)))
+    SELECT position, ${["waiting", "failed", "stopped", "rejected"].map(common).join(", ")}, "oldestSeconds", "oldestKey", true AS estimated
     FROM ranges, LATERAL (
       SELECT ${tallyColumns("(SELECT weight FROM scale)")} FROM sample WHERE key >= low AND key < high) AS tallies`;
 }

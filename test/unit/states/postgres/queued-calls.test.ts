@@ -14,8 +14,6 @@ import { until } from "../../../kit/wait.ts";
 import { untilOneCluster } from "../../node/postgres/kit.ts";
 import { gate, listsDatabase, range } from "./kit.ts";
 
-const RETRY = `UPDATE ${INBOX} SET stopped = false, attempts = 0, unended = 0, due_at = NULL, xid = DEFAULT`;
-
 /** Delays each update of a call's row until the test ends. */
 function slowDownUpdates(): void {
   const { update } = PostgresInbox.prototype;
@@ -125,7 +123,7 @@ describeWithPostgres("queued calls", () => {
     });
   });
 
-  test("a failing call backs off, stops at its tenth attempt, and holds only its key until it is retried", async () => {
+  test("a failing call backs off for up to ten minutes, holds only its key, and runs again after its tenth attempt", async () => {
     const { start, owner, queue, drained, rowWith, itemsOf } = await listsDatabase();
     const attempts: number[] = [];
     await start((item, { attempt }) => {
@@ -137,11 +135,18 @@ describeWithPostgres("queued calls", () => {
     await owner(
       `UPDATE ${INBOX} SET attempts = 9, unended = 0, due_at = NULL, xid = DEFAULT WHERE message = '1'`,
     );
-    expect(await rowWith("stopped")).toMatchObject({ attempts: 10, error: "no card" });
+    const [row] = await until(async () => {
+      const found =
+        await owner(`SELECT stopped, error, extract(epoch FROM due_at - now())::int AS pause
+        FROM ${INBOX} WHERE attempts = 10`);
+      return found.length > 0 ? found : null;
+    });
+    expect(row).toMatchObject({ stopped: false, error: "no card" });
+    expect(row?.pause).toBeWithin(400, 601);
     await queue("lists/b", "3");
     await until(() => itemsOf("lists/b"));
     expect(await itemsOf("lists/a")).toBeUndefined();
-    await owner(RETRY);
+    await owner(`UPDATE ${INBOX} SET due_at = now(), xid = DEFAULT`);
     await drained();
     expect(await itemsOf("lists/a")).toEqual([1, 2]);
   });

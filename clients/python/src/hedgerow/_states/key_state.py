@@ -44,7 +44,7 @@ class KeyState(Generic[State, Event]):
             defaults, and so do the fields that a stored state lacks. If a default varies, as `uuid4` does, a step that
             reads such a stored state writes it again, so the field keeps its value.
         on_message: Handles a message of `send_to_owner`, and returns the reply. Raise `Rejected` to refuse the message.
-        on_alarm: Handles the key's alarm, at least once. After an error it runs again, up to 10 attempts in all.
+        on_alarm: Handles the key's alarm, at least once. After an error it runs again, with pauses of up to 10 minutes.
         alarms: Further alarms, each with its own time and attempts: functions with `@hedgerow.alarm`.
         alarm_timeout: Time after which `on_alarm` has failed, and its `step.lost` is set. Default: 30 seconds.
         max_concurrent_alarms: Maximum alarms and queued calls that run at once in this process, up to 192.

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from .named_alarms import AlarmPolicy
 from .step import PLAIN_ALARM
 
-_PLAIN_POLICY = AlarmPolicy(PLAIN_ALARM, 10, None, None, None)
+_PLAIN_POLICY = AlarmPolicy(PLAIN_ALARM, None, None, None, None)
 _FIRST_PAUSE_MS = 1_000
 _LONGEST_PAUSE_MS = 600_000
 _MAX_DOUBLINGS = 31

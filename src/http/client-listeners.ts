@@ -194,9 +194,11 @@ async function openTokens(config: ListenersConfig, context: ListenersContext) {
     const both = `${names.clientTokenFile} ${path} and ${names.clientTokens}`;
     throw usageError(`both ${both} list client tokens: give one of them`);
   }
-  const { openTokenFile, parseTokenList, scopeWarnings, tokensOf } =
-    await import("./access/tokens.ts");
-  if (path !== null) return openTokenFile(path, context, names.clientTokenFile);
+  if (path !== null) {
+    const { openTokenFile } = await import("./access/token-file.ts");
+    return openTokenFile(path, context, names.clientTokenFile);
+  }
+  const { parseTokenList, scopeWarnings, tokensOf } = await import("./access/tokens.ts");
   const listed = parseTokenList(list ?? "", names.clientTokens);
   for (const warning of scopeWarnings(listed)) context.logger.warn(warning);
   return { ...tokensOf(listed), close() {} };

@@ -1,6 +1,6 @@
 /** The state of a node's client tokens, for its metrics and for `hedgerow doctor`. The client listeners keep it current. */
 export interface TokenReport {
-  /** Why the token file is invalid, so its previous tokens stay in use; null if it is valid. */
+  /** Why the token file is invalid; null if it is valid. */
   readonly problem: string | null;
   /** The listed scopes by name, each with the number of its refused calls and feed items. */
   readonly scopeRefusals: ReadonlyMap<string, number>;

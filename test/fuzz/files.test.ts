@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/errors.ts";
 import { readClientTls } from "../../src/http/access/client-tls.ts";
-import { openTokenFile } from "../../src/http/access/tokens.ts";
+import { openTokenFile } from "../../src/http/access/token-file.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { openFileCredentials } from "../../src/tls/file-credentials.ts";
 import { readSecretFile } from "../../src/runtime/secret-file.ts";

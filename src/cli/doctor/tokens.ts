@@ -5,12 +5,12 @@ import { failed, type Finding, passed } from "../../observe/finding.ts";
 import { readSecretFile } from "../../runtime/secret-file.ts";
 import type { ServeConfig } from "../flags.ts";
 
-/** Fails for a token file that a node cannot use, and warns of scopes beside an older member. */
+/** Fails for a token file that is invalid, and warns of scopes beside an older member. */
 export function checkTokens(nodes: readonly NodeReport[]): Finding[] {
   const invalid = nodes.filter(({ condition }) => Boolean(condition?.tokenProblem));
   const byProblem = Map.groupBy(invalid, ({ condition }) => condition?.tokenProblem ?? "");
   const findings = [...byProblem].map(([problem, group]) =>
-    failed("tokens", `removed tokens stay valid at ${firstOf(group)}`, problem),
+    failed("tokens", `the token file is invalid at ${firstOf(group)}`, problem),
   );
   const older = nodes.filter(({ condition, error }) =>
     condition === undefined ? error === "not_supported" : lacksScopes(condition.release),

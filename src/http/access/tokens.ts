@@ -1,11 +1,6 @@
-import { HedgerowError, messageOf } from "../../errors.ts";
+import { HedgerowError } from "../../errors.ts";
 import type { TokenReport } from "../../node/token-report.ts";
-import type { Logger } from "../../observe/logger.ts";
-import { pollForChanges } from "../../runtime/poll-for-changes.ts";
-import type { Clock } from "../../runtime/runtime.ts";
-import { readSecretFile } from "../../runtime/secret-file.ts";
 import { contentLines, unquoted } from "../../runtime/text.ts";
-import { FLAG_NAMES } from "../setting-names.ts";
 import type { ClientTokens } from "./access.ts";
 import {
   type ListedScope,
@@ -25,10 +20,11 @@ const SCOPE_LINE = /^scope(\s|$)/i;
 /** Errors show the name. It is shorter than any token, so the two cannot change places. */
 const SCOPE_NAME = new RegExp(`^[\\w-]{1,${MIN_TOKEN_CHARACTERS - 1}}$`);
 const TOKEN = /^[\w.~+/-]+=*$/;
+const TOKEN_WORDS = /[\w.~+/-]+=*/g;
 const PERMISSIONS: Readonly<Record<string, Permission>> = { rw: "write", ro: "read" };
 
 /** A token with its permission for all names, or with its scope. */
-interface ListedToken {
+export interface ListedToken {
   readonly token: string;
   readonly permission: Permission | ListedScope;
 }
@@ -47,13 +43,9 @@ export function parseTokens(text: string, source: string, unit = "line"): Listed
   for (const line of contentLines(text)) {
     const refuse = (fix: string) =>
       new HedgerowError("invalid_argument", `${source} ${unit} ${line.number}: ${fix}`);
-    const parsed = SCOPE_LINE.test(line.text) ? parseScopeLine(line.text) : parseLine(line.text);
+    const parsed = parseAnyLine(line.text);
     if (typeof parsed === "string") throw refuse(parsed);
     const { token, permission } = parsed;
-    if (token.length < MIN_TOKEN_CHARACTERS) {
-      const fix = `the token has fewer than ${MIN_TOKEN_CHARACTERS} characters: openssl rand -hex 32 makes one`;
-      throw refuse(fix);
-    }
     if (listed.has(token)) throw refuse("the token is a duplicate: list it once");
     listed.set(token, permission);
   }
@@ -65,6 +57,27 @@ export function parseTokens(text: string, source: string, unit = "line"): Listed
     throw new HedgerowError("invalid_argument", message);
   }
   return [...listed].map(([token, permission]) => ({ token, permission }));
+}
+
+/**
+ * The tokens to use while a file is invalid: those of its valid lines. A token in an invalid or duplicate line keeps its
+ * `previous` rights, since a typo must not lock its service out.
+ */
+export function remainingTokens(text: string, previous: readonly ListedToken[]): ListedToken[] {
+  const lines = contentLines(text).map((line) => line.text);
+  const valid = lines.map(parseAnyLine).filter((parsed) => typeof parsed !== "string");
+  const linesByToken = Map.groupBy(valid, ({ token }) => token);
+  const isClear = ({ token }: ListedToken): boolean => linesByToken.get(token)?.length === 1;
+  const words = new Set(lines.flatMap((line) => line.replace(/#.*/, "").match(TOKEN_WORDS) ?? []));
+  const kept = previous.filter((listed) => words.has(listed.token) && !isClear(listed));
+  return [...kept, ...valid.filter(isClear)].slice(0, MAX_TOKENS);
+}
+
+/** Returns the fix for an invalid line. */
+function parseAnyLine(line: string): ListedToken | string {
+  const parsed = SCOPE_LINE.test(line) ? parseScopeLine(line) : parseLine(line);
+  if (typeof parsed === "string" || parsed.token.length >= MIN_TOKEN_CHARACTERS) return parsed;
+  return `the token has fewer than ${MIN_TOKEN_CHARACTERS} characters: openssl rand -hex 32 makes one`;
 }
 
 /** Returns the fix for an invalid line. */
@@ -140,72 +153,4 @@ export function tokensOf(listed: readonly ListedToken[], previous?: TokenReport)
 
 function digestOf(token: string): Uint8Array {
   return new Bun.CryptoHasher("sha256").update(token).digest();
-}
-
-/** Interval at which the file is read again, in milliseconds. A removed token is valid for at most that time. */
-export const RELOAD_TOKENS_MS = 1_000;
-
-/**
- * Reads the tokens of a file. Its changes take effect until `close`. Throws `invalid_argument` for an invalid file, with
- * the setting's `name`.
- */
-export async function openTokenFile(
-  path: string,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-  name = FLAG_NAMES.clientTokenFile,
-): Promise<NodeTokens & { close(): void }> {
-  let warned: string | null = null;
-  const read = async () => {
-    const { text, warning } = await readSecretFile(name, path);
-    if (warning !== null && warning !== warned) logger.warn(warning);
-    warned = warning;
-    return parseTokens(text, `${name} ${path}`);
-  };
-  const first = await read();
-  let current = tokensOf(first);
-  for (const warning of scopeWarnings(first)) logger.warn(warning);
-  let problem: string | null = null;
-  const readAgain = async () => {
-    try {
-      const listed = await read();
-      problem = null;
-      return listed;
-    } catch (error) {
-      problem = messageOf(error);
-      throw error;
-    }
-  };
-  const followers = new Set<() => void>();
-  const close = pollForChanges({
-    clock,
-    everyMs: RELOAD_TOKENS_MS,
-    first,
-    read: readAgain,
-    textOf: (listed) => JSON.stringify(listed),
-    onChange: (listed) => {
-      current = tokensOf(listed, current.report);
-      logger.info("new client tokens in use", { tokens: listed.length });
-      for (const warning of scopeWarnings(listed)) logger.warn(warning);
-      for (const changed of followers) changed();
-    },
-    onProblem: (error) => {
-      logger.warn("invalid client tokens: the previous ones stay in use", { error });
-    },
-  });
-  return {
-    permissionOf: (token) => current.permissionOf(token),
-    onChange(changed) {
-      followers.add(changed);
-      return () => void followers.delete(changed);
-    },
-    report: {
-      get problem() {
-        return problem;
-      },
-      get scopeRefusals() {
-        return current.report.scopeRefusals;
-      },
-    },
-    close,
-  };
 }

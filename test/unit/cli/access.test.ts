@@ -118,12 +118,12 @@ test("commands work within a token's scope, and doctor reports a token file that
   await writeSecret(tokens, `${line}rw ${RW}\nscope billing\n`);
   const checked = await until("doctor fails", async () => {
     const result = await run("doctor", tokens);
-    return result.stdout.includes("removed tokens") && result;
+    return result.stdout.includes("file is invalid") && result;
   });
   expect(checked).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(
-      /^FAIL +tokens +removed tokens stay valid at .* line 3: give scope/m,
+      /^FAIL +tokens +the token file is invalid at .* line 3: give scope/m,
     ),
   });
 });

@@ -2,18 +2,15 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { chmod, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  openTokenFile,
-  parseTokens,
-  RELOAD_TOKENS_MS,
-  tokensOf,
-} from "../../../src/http/access/tokens.ts";
+import { openTokenFile, RELOAD_TOKENS_MS } from "../../../src/http/access/token-file.ts";
+import { parseTokens, tokensOf } from "../../../src/http/access/tokens.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { until } from "../../kit/wait.ts";
 
 const A = "a".repeat(16);
 const B = "B-._~+/0123456789==";
+const LONG = "c".repeat(20);
 
 test("tokens have the permissions of their lines; other tokens have none", () => {
   const tokens = tokensOf(parseTokens(`# for the web\r\nrw ${A}\r\n\n  ro\t${B}  \n`, "--f x"));
@@ -68,10 +65,12 @@ describe("a token file", () => {
     await rename(`${path}.new`, path);
   }
 
-  /** Lets the node read the file again. */
-  async function reload(): Promise<void> {
-    clock.pass(RELOAD_TOKENS_MS);
-    await until("the file is read", () => clock.timers.size === 1);
+  /** Lets the node read the file for so many milliseconds. */
+  async function reload(ms = RELOAD_TOKENS_MS): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 500) {
+      clock.pass(500);
+      await until("the file is read", () => clock.timers.size === 1);
+    }
   }
 
   test("is read again: added and removed tokens take effect", async () => {
@@ -89,24 +88,58 @@ describe("a token file", () => {
     expect(logger.lines.join()).not.toMatch(/a{16}|0123456789/);
   });
 
-  test("that becomes invalid or is missing changes nothing, and is logged once", async () => {
-    await write(`rw ${A}\n`);
+  const ALL = `rw ${A}\nrw ${LONG}\n`;
+
+  test.each([
+    ["a typo in another line", `ro ${LONG}\nwr ${B}\n`, [null, null, "read"]],
+    ["a new token beside a typo", `rw ${B}\nscope shop\n`, [null, "write", null]],
+    ["a typo in a token's own line", `# rw ${A}\nwr ${LONG} # was ${A}\n`, [null, null, "write"]],
+    ["a duplicate", `ro ${B}\nrw ${B}\nro ${LONG}\nrw ${LONG}\n`, [null, null, "write"]],
+    ["no token", "", [null, null, null]],
+    ["no file", null, [null, null, null]],
+  ])(
+    "with %s, only the tokens that it still has stay, and the node warns once",
+    async (_, text, left) => {
+      await write(ALL);
+      const tokens = await openTokenFile(path, { clock, logger });
+      let changes = 0;
+      tokens.onChange(() => changes++);
+      await (text === null ? rm(path) : write(text));
+      await reload(7_000);
+      expect<unknown[]>([A, B, LONG].map(tokens.permissionOf)).toEqual(left);
+      expect([changes, tokens.report.problem]).toEqual([1, expect.stringContaining(path)]);
+      expect(logger.lines.filter((line) => line.includes("invalid client tokens"))).toHaveLength(1);
+
+      await write(ALL);
+      await reload();
+      expect([tokens.permissionOf(A), tokens.report.problem]).toEqual(["write", null]);
+      tokens.close();
+    },
+  );
+
+  test("that is half written for a moment locks nobody out, wherever it ends", async () => {
+    await write(ALL);
     const tokens = await openTokenFile(path, { clock, logger });
-    const warnings = () =>
-      logger.lines.filter((line) => line.includes("invalid client tokens")).length;
-    await write("rw\n");
-    await reload();
-    await reload();
-    expect(warnings()).toBe(1);
-    await rm(path);
-    await reload();
-    await reload();
-    expect(warnings()).toBe(2);
-    expect(tokens.permissionOf(A)).toBe("write");
-    await write(`rw ${B}\n`);
-    await reload();
-    expect([A, B].map(tokens.permissionOf)).toEqual([null, "write"]);
+    let changes = 0;
+    tokens.onChange(() => changes++);
+    for (let length = 0; length < ALL.length; length++) {
+      const part = ALL.slice(0, length);
+      await write(part);
+      // After a whole line, nothing shows that more will follow.
+      await reload(part.trim() === `rw ${A}` ? 500 : 4_000);
+      await write(ALL);
+      await reload();
+    }
+    expect(changes).toBe(0);
     tokens.close();
+  });
+
+  test("that is a pipe is read only once", async () => {
+    await Bun.$`mkfifo -m 600 ${path}`;
+    const writer = Bun.spawn(["sh", "-c", 'echo "$0" > "$1"', `rw ${A}`, path]);
+    const tokens = await openTokenFile(path, { clock, logger });
+    await writer.exited;
+    expect([tokens.permissionOf(A), clock.timers.size]).toEqual(["write", 0]);
   });
 
   test("that every user can read causes a warning, one for its group does not", async () => {

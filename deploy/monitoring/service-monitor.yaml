@@ -12,7 +12,7 @@ spec:
       app.kubernetes.io/instance: hedgerow
   endpoints:
     - port: http
-      # A read-only token is enough.
+      # This token reads only the metrics.
       authorization:
         credentials:
           name: hedgerow-clients

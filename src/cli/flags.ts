@@ -49,7 +49,7 @@ export const SERVE_FLAGS = {
     },
     clientTokenFile: {
       ...values.optionalPath,
-      help: 'file of the secret tokens that clients must send, one per line: "rw TOKEN" may read and write, "ro TOKEN" may only read, and "scope NAME TOKEN rw:PREFIX/*" may use only the names with that prefix; reloaded when the file changes; a listener that other machines can reach needs this flag, --client-tokens or --open',
+      help: 'file of the secret tokens that clients must send, one per line: "rw TOKEN" may read and write, "ro TOKEN" may only read, "scope NAME TOKEN rw:PREFIX/*" may use only the names with that prefix, and "scope NAME TOKEN call:/metrics" may read only the metrics; reloaded when the file changes; a listener that other machines can reach needs this flag, --client-tokens or --open',
     },
     clientTokens: {
       ...values.optionalSecret("ENTRY,..."),

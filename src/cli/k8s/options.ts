@@ -151,7 +151,7 @@ export const MANIFEST_FLAGS = {
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {
       ...values.SWITCH,
-      help: "also print the Secret NAME-clients with two new tokens for clients, one that may write and one that may only read; without this flag, the pods wait until you create that Secret",
+      help: "also print the Secret NAME-clients with two new tokens for clients, one that may write and one that may only read the metrics; without this flag, the pods wait until you create that Secret",
     },
     scope: {
       ...scopeList,

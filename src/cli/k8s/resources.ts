@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { usageError } from "../../errors.ts";
+import { METRICS_RIGHT } from "../../http/access/scope.ts";
 import { findAdapter } from "../../store/open.ts";
 import { deployment } from "./deployment.ts";
 import { headOf, type Names, namesOf, ROOT_CERT_KEY } from "./names.ts";
@@ -146,7 +147,7 @@ const AMBIENT_PROBES_RULE = `    # In Istio's ambient mode the kubelet's probes 
 
 /** The resource by which the Prometheus operator finds the metrics of each pod. */
 function serviceMonitor(config: ManifestConfig, { secret, metadata, labels }: Names): string {
-  const credentials = `      # The read-only token.
+  const credentials = `      # This token reads only the metrics.
       authorization:
         credentials:
           name: ${secret}
@@ -182,10 +183,10 @@ ${pem.replace(/^/gm, "    ")}
 /** Two new tokens, one for each scope, and the key for messages to a service beside its node. */
 function clientTokens({ mode, scope }: ManifestConfig, { secret, metadataOf }: Names): string {
   const token = () => randomBytes(32).toString("hex");
-  const [readWrite, readOnly] = [token(), token()];
-  const lines = [`rw ${readWrite}`, `ro ${readOnly}`];
+  const [readWrite, metrics] = [token(), token()];
+  const lines = [`rw ${readWrite}`, `scope metrics ${metrics} ${METRICS_RIGHT}`];
   const values = new Map([
-    [SECRET_KEYS.metricsToken, readOnly],
+    [SECRET_KEYS.metricsToken, metrics],
     [SECRET_KEYS.serviceToken, readWrite],
   ]);
   if (mode === "sidecar") values.set(SECRET_KEYS.callbackKey, token());

@@ -1,5 +1,5 @@
 /**
- * Keys of the clients' Secret: all tokens, the token of a service, the read-only token of Prometheus, and the key that
+ * Keys of the clients' Secret: all tokens, the token of a service, the token of Prometheus, and the key that
  * signs callbacks.
  */
 export const SECRET_KEYS = {

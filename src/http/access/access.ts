@@ -6,7 +6,7 @@ import {
 } from "../../rpc/client-services.ts";
 import { unknownMethodError } from "../../rpc/errors.ts";
 import { pathOf } from "../../rpc/server.ts";
-import { type Permission, Scope } from "./scope.ts";
+import { METRICS_RIGHT, type Permission, Scope } from "./scope.ts";
 import { closedError, isScopedPath } from "./scoped-methods.ts";
 
 /** The currently valid tokens. */
@@ -162,13 +162,19 @@ export function accessOf(
   const permission = tokens.permissionOf(token);
   if (permission === null)
     return unauthenticatedError("the token is invalid at this node", INVALID_TOKEN_FIX);
-  if (permission instanceof Scope)
-    return isScopedPath(path) ? permission : closedError(permission, path);
+  if (permission instanceof Scope) return scopeAccessOf(permission, path);
   if (permission === "write" || permissionFor(path) === "read") return null;
   const message = `${path} needs a token with write access: use one that the node lists as rw`;
   return isUnknownPath(path)
     ? unknownMethodError(path, message, "forbidden")
     : new HedgerowError("forbidden", message);
+}
+
+function scopeAccessOf(scope: Scope, path: string): HedgerowError | Scope | null {
+  if (path !== "/metrics")
+    return scope.hasNames && isScopedPath(path) ? scope : closedError(scope, path);
+  if (scope.mayReadMetrics) return null;
+  return scope.refusalError("read the metrics", `add the right ${METRICS_RIGHT} to its line`);
 }
 
 /** Whether the path names a method of the client API that this release lacks. A newer client may call one that only reads. */

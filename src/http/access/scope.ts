@@ -21,6 +21,9 @@ export interface ListedScope {
   readonly entries: readonly ScopeEntry[];
 }
 
+/** The right to read the metrics. For 0.11.0 it is valid too, and allows only messages to the owner of that one name. */
+export const METRICS_RIGHT = "call:/metrics";
+
 /** The word of each right in a line. */
 const KEYWORDS: Readonly<Record<Right, string>> = { write: "rw", read: "ro", call: "call" };
 const RIGHTS = Object.keys(KEYWORDS) as Right[];
@@ -87,6 +90,9 @@ function wordsThatInclude({ right, text, isPrefix }: ScopeEntry): string[] {
 /** The names that a token may use. Entries only add rights. A check takes at most one lookup for each separator in the name. */
 export class Scope {
   readonly name: string;
+  readonly mayReadMetrics: boolean;
+  /** false: the scope may only read the metrics. */
+  readonly hasNames: boolean;
   /** Whether the scope may write any name. */
   readonly mayWrite: boolean;
   /** The name, and the prefixes under which the scope may write all names. */
@@ -98,10 +104,13 @@ export class Scope {
 
   /** `onRefusal` is called for each error that the scope returns. */
   constructor(
-    { name, entries }: ListedScope,
+    { name, entries: listed }: ListedScope,
     private readonly onRefusal: () => void = () => {},
   ) {
+    const entries = listed.filter((entry) => wordOf(entry) !== METRICS_RIGHT);
     this.name = name;
+    this.mayReadMetrics = entries.length < listed.length;
+    this.hasNames = entries.length > 0;
     this.mayWrite = entries.some(({ right }) => right === "write");
     const written = entries.filter(({ right, isPrefix }) => right === "write" && isPrefix);
     this.writes = { name, prefixes: written.map(({ text }) => text) };

@@ -233,8 +233,8 @@ test("--service-monitor shows Prometheus the port, with a token that may only re
   expect(NetworkPolicy.spec.ingress.at(-2)?.ports).toEqual([{ port }, TUNNEL]);
   const { name = "", key = "" } = authorization?.credentials ?? {};
   expect(name).toBe(Secret.metadata.name);
-  const [, readOnly] = parseTokens(Secret.stringData.tokens ?? "", "the Secret");
-  expect(Secret.stringData[key]).toBe(readOnly?.token);
+  const [, metrics] = parseTokens(Secret.stringData.tokens ?? "", "the Secret");
+  expect(Secret.stringData[key]).toBe(metrics?.token);
   const library = await manifest("--mode", "library", "--service-monitor", ...SERVICE);
   expect(library.ServiceMonitor.spec.endpoints).toEqual([{ port: "service" }]);
 });
@@ -526,7 +526,7 @@ test("--new-tokens prints the Secret that the pods wait for, with new tokens eac
   const listed = parseTokens(Secret.stringData.tokens ?? "", "the Secret");
   expect(listed.map(({ permission, token }) => [permission, token.length])).toEqual([
     ["write", 64],
-    ["read", 64],
+    [{ name: "metrics", entries: [{ right: "call", text: "/metrics", isPrefix: false }] }, 64],
   ]);
   expect(Secret.stringData["service-token"]).toBe(listed[0]?.token);
   const second = await manifest("--new-tokens");

@@ -106,6 +106,19 @@ test.skipIf(Bun.which("openssl") === null || Bun.which("kubectl") === null)(
   },
 );
 
+test.skipIf(Bun.which("openssl") === null || Bun.which("kubectl") === null)(
+  "in the Secret of operate/deploy.md, the service's token may write, and that of Prometheus reads no key",
+  async () => {
+    const block = blockWith("docs/operate/deploy.md", "generic hedgerow-clients", {
+      "generic hedgerow-clients": "generic hedgerow-clients --dry-run=client -o json",
+    });
+    const { data } = await Bun.$`bash -ec ${block.slice(block.indexOf("rw="))}`.json();
+    const rightsOf = await rightsAt(atob(data.tokens));
+    const rights = ["service-token", "metrics-token"].map((key) => rightsOf(atob(data[key]), "k"));
+    expect(await Promise.all(rights)).toEqual(["rw", "-"]);
+  },
+);
+
 test("the commands of operate/sqlite.md restore the values that a running node had at the backup", async () => {
   const folder = await temporaryFolder();
   const run = (text: string) =>
@@ -134,7 +147,7 @@ test.skipIf(Bun.which("promtool") === null)(
     const folder = await temporaryFolder();
     const block = (text: string) =>
       blockWith("docs/operate/monitoring.md", text, { "/etc/prometheus": folder });
-    await Bun.write(join(folder, "hedgerow-ro-token"), "token");
+    await Bun.write(join(folder, "hedgerow-metrics-token"), "token");
     await Bun.write(
       join(folder, "prometheus.yaml"),
       block("scrape_configs") + block("credentials_file").replace(/^(?=.)/gm, "    "),

@@ -301,7 +301,9 @@ test("all other methods and routes are forbidden to a scope, except the probes",
   const paths = [...routes.split(/\s+/), ...CLOSED_METHODS.map((name) => pathOf(methods[name]))];
   for (const path of paths) {
     for (const method of ["GET", "POST"])
-      expect(await ask(path, method)).toMatch(/^403 .*the scope shop may not call /);
+      expect(await ask(path, method)).toMatch(
+        /^403 .*the scope shop may not (call|read the metrics)/,
+      );
   }
   expect(await ask("/livez", "GET")).toBe("200 ok\n");
   expect(await ask("/dashboard/access", "GET")).toBe("200 scope");

@@ -23,7 +23,7 @@ async function serveSecret(manifestProgram: readonly string[], nodeProgram: read
   await writeFile(join(folder, "tokens"), secret.tokens ?? "", { mode: 0o600 });
   const { url, process } = await serve(folder, ["--client-token-file", "tokens"], nodeProgram);
   expect(process.stderr).not.toContain("WARN");
-  return async (key: string, path: string, body?: string): Promise<number> => {
+  return async (key: string, path: string, body: string | null = null): Promise<number> => {
     const headers = { authorization: `Bearer ${secret[key]}`, "content-type": "application/json" };
     return (await fetch(url + path, { method: body ? "POST" : "GET", headers, body })).status;
   };

@@ -4,6 +4,7 @@ import { fenceRowName, nameOfRow } from "../lease/row-name.ts";
 import type { HeldLock } from "../lock/held-lock.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
+import { printedCommand } from "../runtime/printed-command.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
@@ -445,8 +446,8 @@ function requestedRun(state: ScheduleState | null, requestedAt: number): StoredR
 }
 
 function runningError(name: string): HedgerowError {
-  const lock = JSON.stringify(`${SCHEDULE_PREFIX}${name}`);
-  const fix = `try again when the run has ended, or end it with: hedgerow locks revoke ${lock}`;
+  const revoke = printedCommand("locks revoke", [SCHEDULE_PREFIX + name]);
+  const fix = `try again when the run has ended, or end it with: ${revoke}`;
   return new HedgerowError("taken", `schedule ${JSON.stringify(name)} is running: ${fix}`);
 }
 

@@ -32,7 +32,7 @@ test("a pause names the running attempt, and the list shows the pause until its 
   await declare("exec sleep 60");
   await call("schedules", "run", "job");
   expect((await call("schedules", "pause", "job")).stdout).toMatch(
-    /^schedule "job" is paused since \S+\nits attempt on .* locks revoke "schedule\/job"\n$/,
+    /^schedule "job" is paused since \S+\nits attempt on .* locks revoke schedule\/job\n$/,
   );
   expect((await call("schedules")).stdout).toMatch(/ paused +\S+ +running +paused since 20/);
   expect(JSON.parse((await call("schedules", "pause", "job", "--json")).stdout)).toMatchObject({

@@ -6,6 +6,7 @@ import type {
   PrefixAlarms,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
+import { printedCommand } from "../../runtime/printed-command.ts";
 import { ignoresNamedAlarms } from "../../states/alarms/older-leader.ts";
 import { NAMED_ALARM_ROWS } from "../../states/stored-alarm.ts";
 import { lateCauseLines } from "../alarms/alarm-output.ts";
@@ -101,7 +102,7 @@ function checkRetries(
         ({ alarms }) => exampleOf(alarms.find((alarm) => alarm.retrying)),
         (error: unknown) => ` (not listed: ${messageOf(error)})`,
       );
-      const fix = `see "hedgerow alarms", and after the repair run "hedgerow alarms retry ${prefix}"`;
+      const fix = `see "hedgerow alarms", and after the repair run "${printedCommand("alarms retry", [prefix])}"`;
       return passed("alarms", `warning: ${retrying} retrying under ${prefix}${example}: ${fix}`);
     }),
   );
@@ -116,7 +117,7 @@ function exampleOf(alarm: AlarmStatus | undefined): string {
 
 function problemsOf(counts: PrefixAlarms): Finding[] {
   const { prefix, failed: failures } = counts;
-  const failedFix = `read the errors with "hedgerow alarms --failed", then run "hedgerow alarms retry ${prefix}"`;
+  const failedFix = `read the errors with "hedgerow alarms --failed", then run "${printedCommand("alarms retry", [prefix])}"`;
   return [
     ...lateFindings(counts),
     ...(failures > 0 ? [failed("alarms", `${failures} failed under ${prefix}`, failedFix)] : []),

@@ -1,5 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { oneLine } from "../../observe/format.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import { type HedgerowClient, withClient } from "../client.ts";
 import { type AnyCommandSpec, command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
@@ -75,5 +76,5 @@ function absenceRemark(key: string): string {
   const remark = `there was no key ${key}`;
   const prefix = key.replace(/\*+$/, "");
   if (prefix === "" || !/[*/]$/.test(key)) return remark;
-  return `${remark}: for all keys that begin with ${prefix}, give --prefix ${prefix}`;
+  return `${remark}: for all keys that begin with ${prefix}, give --prefix ${shellWord(prefix)}`;
 }

@@ -2,6 +2,7 @@ import type { WatchLogOptions } from "../../client/transport/watch-log.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -88,7 +89,7 @@ async function* keySteps(
   for await (const { entry } of client.watchLog(request, options)) {
     if (entry === undefined) continue;
     const line = json ? JSON.stringify(entryJson(entry)) : lineOf(entry, "leader");
-    yield { lines: [line], resume: `--from ${oneLine(entry.version)}` };
+    yield { lines: [line], resume: `--from ${shellWord(entry.version)}` };
   }
 }
 
@@ -104,7 +105,7 @@ async function* prefixSteps(
     const lines = json
       ? [JSON.stringify({ entries: entries.map(entryJson), cursor, synced })]
       : entries.map((entry) => lineOf(entry, "key"));
-    yield { lines, resume: `--cursor ${oneLine(cursor)}` };
+    yield { lines, resume: `--cursor ${shellWord(cursor)}` };
   }
 }
 

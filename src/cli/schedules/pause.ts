@@ -1,5 +1,6 @@
 import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { oneLine } from "../../observe/format.ts";
+import { printedCommand } from "../../runtime/printed-command.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
@@ -18,7 +19,7 @@ export default command({
     context.stdout.write(`schedule ${JSON.stringify(name)} is paused since ${since}\n`);
     const [last] = schedule.runs;
     if (last?.outcome !== "") return;
-    const revoke = `hedgerow locks revoke ${JSON.stringify(SCHEDULE_PREFIX + name)}`;
+    const revoke = printedCommand("locks revoke", [SCHEDULE_PREFIX + name]);
     context.stdout.write(
       `its attempt on ${oneLine(last.node)} continues: end it with: ${revoke}\n`,
     );

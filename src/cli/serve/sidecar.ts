@@ -3,6 +3,7 @@ import type { HedgerowNode } from "../../api/node.ts";
 import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
 import { passiveError } from "../../node/passive.ts";
 import { alarmPoliciesOf } from "../../portable/alarm-policies.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import { fetchLimit } from "../../runtime/system.ts";
 import type { Callbacks, CallbacksOptions } from "../../sidecar/callbacks.ts";
 import { flagName } from "../flag.ts";
@@ -106,7 +107,7 @@ function checkPrefixes(
 ): void {
   for (const prefix of config[flag].keys()) {
     if (config.onKey !== null && config.statePrefix.includes(prefix)) continue;
-    const fix = `give --on-key and --state-prefix ${prefix} with it, or set the ${setting} in the attached service`;
+    const fix = `give --on-key and --state-prefix ${shellWord(prefix)} with it, or set the ${setting} in the attached service`;
     throw usageError(`${flagName(flag)} has no effect: ${fix}`);
   }
 }

@@ -1,4 +1,5 @@
 import { HedgerowError, type LostRecords } from "../../errors.ts";
+import { printedCommand } from "../../runtime/printed-command.ts";
 import { durationText } from "../values.ts";
 
 /** Flags of `spill write`, by the names of their limits in a node's error. */
@@ -13,13 +14,13 @@ export function explainedWrite(name: string, error: unknown): unknown {
   const known = HedgerowError.is(error) ? error : null;
   switch (known?.code) {
     case "canceled": {
-      const message = `the lines written so far stay: count them with "hedgerow spill stats ${name}"`;
+      const message = `the lines written so far stay: count them with "${printedCommand("spill stats", [name])}"`;
       return new HedgerowError("canceled", message, { cause: error });
     }
     case "stopped":
       return stoppedError(name, "write it again at another node, named by --server", error);
     case "data_lost":
-      return withCommand(known, `hedgerow spill close ${name}`);
+      return withCommand(known, printedCommand("spill close", [name]));
     case "other_limit":
       return otherLimitError(name, known);
     default:
@@ -30,7 +31,7 @@ export function explainedWrite(name: string, error: unknown): unknown {
 /** The error of a read that has reached record `next`, with fixes for the command line. */
 export function explainedRead(name: string, next: number, error: unknown): unknown {
   const known = HedgerowError.is(error) ? error : null;
-  const readOn = (from: number) => `hedgerow spill read ${name} --from ${from}`;
+  const readOn = (from: number) => printedCommand("spill read", [name], `--from ${from}`);
   switch (known?.code) {
     case "canceled":
       return new HedgerowError("canceled", `continue with "${readOn(next)}"`, { cause: error });
@@ -64,7 +65,7 @@ function otherLimitError(name: string, error: HedgerowError): HedgerowError {
   const flag = FLAGS[limit];
   if (flag === undefined) return error;
   const has = limit === "expiry" ? durationText(Number(value) * 1e3) : value;
-  const fix = `leave ${flag} out, or free the store with "hedgerow spill close ${name}"`;
+  const fix = `leave ${flag} out, or free the store with "${printedCommand("spill close", [name])}"`;
   const message = `spill store ${name} exists with ${flag} ${has}: ${fix}`;
   return new HedgerowError("other_limit", message, { cause: error });
 }

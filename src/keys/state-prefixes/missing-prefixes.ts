@@ -1,3 +1,4 @@
+import { printedCommand } from "../../runtime/printed-command.ts";
 import { describeStatePrefixes } from "./prefix-checks.ts";
 
 /** The fix for handlers of states on a node whose keys have no owners. */
@@ -6,7 +7,7 @@ export const NO_SHARDS_FIX =
 
 /** The fix for a handler whose prefix the cluster lacks. A new actor is the usual cause, so adding comes first. */
 export function missingPrefixFix(prefix: string): string {
-  return `add it with \`hedgerow states add ${prefix}\` or the nodes' --state-prefix, or correct the handler's prefix`;
+  return `add it with \`${printedCommand("states add", [prefix])}\` or the nodes' --state-prefix, or correct the handler's prefix`;
 }
 
 /** Problem and fix of handlers whose prefixes are not among `existing`. `missing` is not empty. */

@@ -1,5 +1,6 @@
 import { HedgerowError, messageOf } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import { callOptions, makeGoogleClient } from "./client.ts";
 import { Grpc, grpcCode, spannerError } from "./errors.ts";
@@ -41,7 +42,7 @@ export class Admin {
   async createInstance(): Promise<boolean> {
     const { name, project, instance } = this.path;
     if (this.emulatorHost === null) {
-      const command = `gcloud spanner instances create ${instance} --project=${project} --config=regional-us-central1 --description=${instance} --processing-units=100`;
+      const command = `gcloud spanner instances create ${instance} --project=${shellWord(project)} --config=regional-us-central1 --description=${instance} --processing-units=100`;
       const problem = "there is no such instance, and creating one costs money";
       throw new HedgerowError("store_failed", `spanner:${name}: ${problem}: ${command}`);
     }

@@ -1,4 +1,5 @@
 import { type ErrorCode, HedgerowError, messageOf } from "../../errors.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import { environmentVariable } from "../../runtime/system.ts";
 
 /** The role with all permissions that a node needs. */
@@ -175,7 +176,7 @@ const CREDENTIALS =
   "use Workload Identity, GOOGLE_APPLICATION_CREDENTIALS, or gcloud auth application-default login";
 
 function missing(name: string, resource: string | null, says: string): string {
-  const apply = `hedgerow schema apply --store ${name}`;
+  const apply = `hedgerow schema apply --store ${shellWord(name)}`;
   if (resource === "Instance") {
     // An instance of the emulator costs nothing.
     const create = environmentVariable(EMULATOR) === null ? "create it, then " : "";

@@ -1,4 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
+import { shellWord } from "../../runtime/printed-command.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
 import type { Connection } from "./connection.ts";
@@ -90,7 +91,7 @@ export function missingText(missing: readonly Missing[]): string {
 /** The command that creates the missing parts. */
 export function applyCommand(database: string, { lockTable, logTable }: TableNames): string {
   return [
-    `hedgerow schema apply --store spanner:${database}`,
+    `hedgerow schema apply --store ${shellWord(`spanner:${database}`)}`,
     ...(lockTable === "locktable" ? [] : [`--lock-table ${lockTable}`]),
     ...(logTable === "logtable" ? [] : [`--log-table ${logTable === "" ? '""' : logTable}`]),
   ].join(" ");

@@ -99,7 +99,7 @@ test("a job hangs: the error names the lock to revoke, and the revoked run by ha
   const signals: AbortSignal[] = [];
   other.schedule("report", "0 0 29 2 *", ({ signal }) => new Promise(() => signals.push(signal)));
   await other.runSchedule("report");
-  await expect(node.runSchedule("report")).rejects.toThrow('locks revoke "schedule/report"');
+  await expect(node.runSchedule("report")).rejects.toThrow("locks revoke schedule/report");
   await node.revokeLock("schedule/report");
   await until("the outcome", async () => (await node.runs("report"))[0]?.outcome, 60_000);
   expect(await node.runs("report")).toMatchObject([{ outcome: "interrupted", manual: true }]);

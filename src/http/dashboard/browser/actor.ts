@@ -1,3 +1,4 @@
+import { printedCommand } from "../../../runtime/printed-command.ts";
 import { actionButton, type PageAction } from "./actions.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
@@ -90,6 +91,6 @@ function unsetNote({ alarms, declared }: SeenActor): Child {
 export function historyNote({ prefix, historyMs }: SeenActor): Child[] {
   const kept = `A replaced version is kept for ${duration(historyMs / 1e3)}.`;
   if (historyMs > DEFAULT_HISTORY_MS) return [kept];
-  const command = element("code", {}, `hedgerow states add ${prefix} --keep-history 30d`);
+  const command = element("code", {}, printedCommand("states add", [prefix], "--keep-history 30d"));
   return [`${kept} To keep more, run `, command];
 }

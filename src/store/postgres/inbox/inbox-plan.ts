@@ -1,5 +1,6 @@
 // Compares the catalog with the functions and grants that a node wants. DESIGN.md has the rules.
 import { queueFunctionName } from "../../../portable/queue-function-name.ts";
+import { printedCommand } from "../../../runtime/printed-command.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import type { InboxProblem } from "../../inbox-admin-ports.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
@@ -103,7 +104,7 @@ function missingFunctionGap(
   }
   const report = {
     problem: `${problem}, and the nodes' role does not own the tables or lacks CREATE on their schema`,
-    fix: `as an administrator, run the SQL of "hedgerow schema inbox ${prefix}"`,
+    fix: `as an administrator, run the SQL of "${printedCommand("schema inbox", [prefix])}"`,
     isWarning,
   };
   return { report, statement: null };
@@ -116,7 +117,8 @@ function staleFunctionGaps({ tables, table }: Catalog, found: QueueFunction): In
     state === "broken"
       ? `the function ${sqlName} queues calls in a table that is gone`
       : `the function ${sqlName} is outdated, so its callers get a wrong lastval()`;
-  const fix = `as an administrator, run the SQL of "hedgerow schema inbox ${prefix} ${sqlName}"`;
+  const command = printedCommand("schema inbox", [prefix, sqlName.replaceAll('"', "")]);
+  const fix = `as an administrator, run the SQL of "${command}"`;
   // A broken function in another schema may belong to another stage, whose calls must not come here.
   const isOurs = state === "outdated" || isInSchema;
   const mayRepair = isOurs && mayReplace && table.mayCreate;

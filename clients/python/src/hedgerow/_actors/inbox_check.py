@@ -1,7 +1,9 @@
 """Finds out whether the nodes read the inbox in which a service queues its calls."""
 
+import shlex
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Protocol
+from urllib.parse import quote
 
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.service import Service
@@ -41,9 +43,10 @@ def find_inbox_problem(cluster: "Cluster", cursor: Cursor, schema: str, prefixes
     database, inbox_ids = cursor.fetchone() or ("", [])
     if set(inbox_ids) == {status.inbox_id}:
         return None
-    fix = f"start the nodes with --store postgres://USER@HOST/{database}?schema={schema}"
+    store = f"postgres://USER@HOST/{quote(database, safe='')}?schema={quote(schema, safe='')}"
+    fix = f"start the nodes with --store {store}"
     if status.inbox_id and not inbox_ids:
         problem = f"the database {database} has no function in the schema {schema} that queues calls for {prefixes[0]}"
-        return f"{problem}: to queue calls, {fix} --inbox {prefixes[0]}=ROLE"
+        return f"{problem}: to queue calls, {fix} --inbox {shlex.quote(prefixes[0])}=ROLE"
     other = "another server, database or schema" if status.inbox_id else "another database, which is not PostgreSQL"
     return f"no call that this service queues in the database {database} will run, since the nodes use {other}: {fix}"

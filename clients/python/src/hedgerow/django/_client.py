@@ -1,6 +1,7 @@
 """The client of views and handlers, and queued calls."""
 
 import os
+import shlex
 from functools import cache
 from importlib import import_module
 from typing import Any, ParamSpec, TypeAlias, cast
@@ -85,7 +86,7 @@ def queue_call_using(
     except ProgrammingError as error:
         if getattr(getattr(error.__cause__, "diag", None), "sqlstate", None) not in _UNCALLABLE_FUNCTION:
             raise
-        flag = f"--inbox {prefix}={connection.settings_dict['USER'] or 'ROLE'}"
+        flag = shlex.join(["--inbox", f"{prefix}={connection.settings_dict['USER'] or 'ROLE'}"])
         fix = f"run `manage.py hedgerow dev`, or in production give the nodes this database and {flag}"
         raise ImproperlyConfigured(f"the database {alias!r} cannot call {function}: {fix}") from error
 

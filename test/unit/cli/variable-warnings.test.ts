@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { CLIENT_FLAGS, SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { variableWarnings } from "../../../src/cli/serve/variable-warnings.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { ANY_PORTS, serve, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const flags = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
 const warnings = (...names: string[]) =>
@@ -26,5 +28,23 @@ test("known variables, those of other programs and Kubernetes' service links are
     `${name}_PORT_8080_TCP_ADDR`,
   ]);
   const others = ["HEDGEROW_LONG", "HEDGEROW_LOCK_TOKEN", "HEDGEROW_SEMAPHORE_OWNER", "PATH"];
-  expect(warnings(...links, ...others, "HEDGEROW_LEASE", "HEDGEROW_SERVER")).toEqual([]);
+  expect(
+    warnings(...links, ...others, "HEDGEROW_LEASE", "HEDGEROW_SERVER", "HEDGEROW_TOKEN"),
+  ).toEqual([]);
 });
+
+test.each([
+  ["HEDGEROW_STOR", "HEDGEROW_STORE", "--store", "sqlite:a.db"],
+  ["HEDGEROW_LOCKNAME", "HEDGEROW_LOCK_NAME", "--lock-name", "orders"],
+])(
+  "%s is refused unless the setting is given, since the node would be in another cluster",
+  async (name, meant, flag, value) => {
+    const folder = await testFolder();
+    const node = startProcess(["serve", ...ANY_PORTS], folder, { [name]: value });
+    await node.waitForOutput(/serving|hedgerow serve:/);
+    expect(node.stderr).toBe(
+      `hedgerow serve: ${name} is not a setting, so this node would be in another cluster: set ${meant}\n`,
+    );
+    await serve(folder, [flag, value], undefined, { [name]: value });
+  },
+);

@@ -1,6 +1,8 @@
 // The commands for schedules, against a real node. Runs by hand stand in for the cron times, which count minutes.
 import { expect, test } from "bun:test";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isRunning } from "../../src/runtime/processes.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { isAlive, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
@@ -183,6 +185,34 @@ test.each([
   expect(await worker.ended()).toBe(0);
   expect([isAlive(pid), await runs()]).toMatchObject([false, [{ outcome }]]);
 });
+
+test.each([
+  ["0s", 0],
+  ["0s", 1],
+  ["1m", 0],
+])(
+  "with --grace %s, a script that exits with %i at a service manager's SIGTERM is interrupted",
+  async (grace, code) => {
+    const { call, runs, declare } = await withNode();
+    const script = `trap "exit ${code}" TERM; echo $$; while :; do sleep 0.05; done`;
+    const worker = await declare(script, "--grace", grace);
+    await call("schedules", "run", "job");
+    const pid = Number(await until("the command runs", () => worker.stdout));
+    const children = await until("the command has its guard", async () => {
+      const { pid: parent } = worker.child;
+      const listed = await readFile(`/proc/${parent}/task/${parent}/children`, "utf8");
+      const own = listed.trim().split(" ").map(Number);
+      return own.length === 2 ? own : null;
+    });
+    // As on a busy machine, the script has ended before its parent handles its own signal.
+    worker.child.kill("SIGSTOP");
+    for (const each of [worker.child.pid, ...children]) process.kill(each, "SIGTERM");
+    await until("the script has ended", () => !isRunning(pid));
+    worker.child.kill("SIGCONT");
+    expect(await worker.ended()).toBe(0);
+    expect(await runs()).toMatchObject([{ outcome: "interrupted" }]);
+  },
+);
 
 test.each([
   [["job", "nightly", "--", "true"], 2, '"nightly" is not a cron expression'],

@@ -106,5 +106,10 @@ export function killCommandOnExit(target: number, release: readonly string[]) {
     detached: true,
   });
   guard.unref();
-  return { pid: guard.pid, end: () => guard.kill("SIGKILL") };
+  return {
+    pid: guard.pid,
+    end: () => guard.kill("SIGKILL"),
+    /** Whether a signal has ended the guard. A service manager sends its signal to all processes of the service. */
+    wasSignaled: () => guard.signalCode !== null,
+  };
 }

@@ -3,11 +3,15 @@ import type { ClientAttempt } from "../../client/schedules/schedule-loop.ts";
 import { LINGER_MS, type RunResult, timedOutResult } from "../../portable/call-job.ts";
 import { timeText } from "../../rpc/timestamp.ts";
 import { onAbort } from "../../runtime/abort.ts";
+import { sleep } from "../../runtime/operation.ts";
 import { reapOrphans } from "../../runtime/processes.ts";
 import type { CliContext } from "../context.ts";
 import { awaitGroupEnd, killCommandOnExit, startCommand } from "../hold/child.ts";
 
 export const CALLED = "hedgerow schedule";
+
+/** Milliseconds after the command's exit within which this process may still get the signal that has ended the command. */
+const STOP_NOTICE_MS = 100;
 
 const STOPPED: RunResult = { outcome: "interrupted", error: `${CALLED} was stopped` };
 
@@ -43,12 +47,12 @@ export async function runAttempt(
   if (timeoutMs !== null) endAfter(timeoutMs, timedOutResult(timeoutMs));
   cleanUp.defer(onAbort(context.stop, () => endAfter(graceMs, STOPPED)));
   const ended = await Promise.race([child.exited, mustEnd.promise]);
-  if (ended === 0) return { outcome: "ok" };
   if (typeof ended === "number") {
-    // A service manager sends its signal to the command, too.
-    return context.stop.aborted && ended > 128
-      ? STOPPED
-      : { outcome: "failed", error: `exit code ${ended}` };
+    // A service manager sends its signal to the command too, which may then exit with 0 and its work half done.
+    await sleep(clock, STOP_NOTICE_MS);
+    const wasSignaled = graceMs === 0 || ended > 128 || guard?.wasSignaled();
+    if (context.stop.aborted && wasSignaled) return STOPPED;
+    return ended === 0 ? { outcome: "ok" } : { outcome: "failed", error: `exit code ${ended}` };
   }
   child.signal("SIGTERM");
   await awaitGroupEnd(clock, child, LINGER_MS);

@@ -6,7 +6,6 @@ package hedgerow
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 )
@@ -63,11 +62,14 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	// Whether the job's Close has ended the schedule. A later Close may be the job's response to the program's shutdown.
 	var hasClosed atomic.Bool
 	call := &workCall{onClose: func() { hasClosed.CompareAndSwap(false, !s.hasEnded()) }}
+	// Whether the job itself has ended its schedule or closed its client.
+	var isOwnEnd atomic.Bool
 	// Closed when the schedule has ended, if the job has a grace.
 	hasGrace := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {
 		grace := s.grace
 		if hasClosed.Load() || s.wasCanceledBy(ctx, call) {
+			isOwnEnd.Store(true)
 			grace = max(grace, minJobGrace)
 		}
 		if grace > 0 {
@@ -112,15 +114,13 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	switch {
 	case context.Cause(jobCtx) == error(timedOut):
 		return OutcomeTimedOut, timedOut
+	case jobErr != nil && isOwnEnd.Load() && limit.Err() == nil && (hasClosed.Load() || c.closeBegun.Err() == nil):
+		// A job that has ended its own context would do so in each attempt, and interrupted attempts have no limit.
+		return OutcomeFailed, jobErr
 	case jobCtx.Err() != nil:
 		return OutcomeInterrupted, context.Cause(jobCtx)
 	case jobErr == nil:
 		return OutcomeOK, nil
-	case ctx.Err() != nil && s.grace < minJobGrace:
-		// A job that fails after its schedule has ended counts as interrupted, even if minJobGrace still keeps its
-		// context alive. The stopping program may have closed the job's database, for example, and that is no failure
-		// of the job.
-		return OutcomeInterrupted, fmt.Errorf("the schedule has ended: %v", jobErr)
 	}
 	return OutcomeFailed, jobErr
 }

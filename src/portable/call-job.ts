@@ -50,7 +50,7 @@ export async function callJob(
   };
   const once = (event: AbortSignal, run: () => void) =>
     event.aborted ? run() : cleanUps.push(onAbort(event, run));
-  /** The result to report once the signal has aborted, whatever the job then returns or throws. */
+  /** The result to report once the signal has aborted, even if the job then returns normally. */
   let abortResult: RunResult | null = null;
   const abort = (reason: unknown, result: RunResult | null) => {
     if (signal.aborted) return;
@@ -73,12 +73,13 @@ export async function callJob(
     token: held.token,
     signal: checkOnRead(signal, () => held.signal.aborted),
   };
-  let ownGraceMs = graceMs;
+  /** Whether the job itself has ended its schedule or stopped its process. */
+  let isOwnEnd = false;
   waits.spareJob(signal);
   once(stopping, () => {
     // This runs within the call that ends the schedule or stops the process.
-    if (work?.isCalledBy(scheduled)) ownGraceMs = Math.max(graceMs, MIN_GRACE_MS);
-    after(ownGraceMs, interrupt);
+    isOwnEnd = work?.isCalledBy(scheduled) === true;
+    after(Math.max(graceMs, isOwnEnd ? MIN_GRACE_MS : 0), interrupt);
   });
   once(held.signal, () => {
     abort(held.signal.reason, null);
@@ -92,17 +93,20 @@ export async function callJob(
     });
   }
   const settle = (end: RunResult) => resolve(signal.aborted ? abortResult : end);
-  // A job that throws during a stop counts as interrupted, even if `MIN_GRACE_MS` still delays its signal. The
-  // stopping program may have closed the job's database, for example, and that is no failure of the job.
-  const isStopping = () => stopping.aborted && graceMs < MIN_GRACE_MS;
+  // A job may return or throw for the program's shutdown, before the timer of its grace could run. The stopping program
+  // may have closed the job's database, for example, and that is no failure of the job.
+  const isInterrupted = () => stopping.aborted && graceMs === 0 && !isOwnEnd;
+  // The process may stop after the job has ended only its schedule.
+  const hasLaterStop = () => closing.aborted && HedgerowError.is(stopping.reason, "canceled");
   const call = async () => rejectGenerator("job", await job(scheduled));
   call().then(
-    () => {
-      // The job may have returned early for the program's shutdown, before the timer of its grace could run.
-      const isInterrupted = stopping.aborted && ownGraceMs === 0;
-      settle(isInterrupted ? interruptedResult(stopping.reason) : { outcome: "ok" });
+    () => settle(isInterrupted() ? interruptedResult(stopping.reason) : { outcome: "ok" }),
+    (error: unknown) => {
+      // A job that has caused its own signal would do so in each attempt, and interrupted attempts have no limit.
+      const isOwnSignal = isOwnEnd && abortResult?.outcome === "interrupted" && !hasLaterStop();
+      if (isOwnSignal) resolve(failedResult(error));
+      else settle(isInterrupted() ? interruptedResult(error) : failedResult(error));
     },
-    (error: unknown) => settle(isStopping() ? interruptedResult(error) : failedResult(error)),
   );
   const end = await ended;
   for (const cleanUp of cleanUps) cleanUp();

@@ -8881,12 +8881,11 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
     token: held.token,
     signal: checkOnRead(signal, () => held.signal.aborted)
   };
-  let ownGraceMs = graceMs;
+  let isOwnEnd = false;
   waits.spareJob(signal);
   once(stopping, () => {
-    if (work?.isCalledBy(scheduled))
-      ownGraceMs = Math.max(graceMs, MIN_GRACE_MS);
-    after(ownGraceMs, interrupt);
+    isOwnEnd = work?.isCalledBy(scheduled) === true;
+    after(Math.max(graceMs, isOwnEnd ? MIN_GRACE_MS : 0), interrupt);
   });
   once(held.signal, () => {
     abort(held.signal.reason, null);
@@ -8900,12 +8899,16 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
     });
   }
   const settle = (end) => resolve(signal.aborted ? abortResult : end);
-  const isStopping = () => stopping.aborted && graceMs < MIN_GRACE_MS;
+  const isInterrupted = () => stopping.aborted && graceMs === 0 && !isOwnEnd;
+  const hasLaterStop = () => closing.aborted && HedgerowError.is(stopping.reason, "canceled");
   const call = async () => rejectGenerator("job", await job(scheduled));
-  call().then(() => {
-    const isInterrupted = stopping.aborted && ownGraceMs === 0;
-    settle(isInterrupted ? interruptedResult(stopping.reason) : { outcome: "ok" });
-  }, (error) => settle(isStopping() ? interruptedResult(error) : failedResult(error)));
+  call().then(() => settle(isInterrupted() ? interruptedResult(stopping.reason) : { outcome: "ok" }), (error) => {
+    const isOwnSignal = isOwnEnd && abortResult?.outcome === "interrupted" && !hasLaterStop();
+    if (isOwnSignal)
+      resolve(failedResult(error));
+    else
+      settle(isInterrupted() ? interruptedResult(error) : failedResult(error));
+  });
   const end = await ended;
   for (const cleanUp of cleanUps)
     cleanUp();

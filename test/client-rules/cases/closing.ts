@@ -245,6 +245,15 @@ export const WORK_THAT_ENDS_ITSELF: readonly Case[] = [
       reported("report", "ok", about(300)),
     ],
   })),
+  ...["end", "close"].flatMap((word) =>
+    [0, 1_000].map((ms): Case => ({
+      name: `a job that throws ${ms} ms after its own "${word}" has failed`,
+      steps: [
+        running("report", { script: `sleep:100 ${word} ${ms > 0 ? `sleep:${ms} ` : ""}fail` }),
+        reported("report", "failed", about(100 + ms)),
+      ],
+    })),
+  ),
   {
     name: "a job that closes its client can go on for its grace, and is ok",
     steps: [

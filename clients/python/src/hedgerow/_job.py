@@ -51,7 +51,7 @@ class Job:
         if stopping.is_set():
             return "interrupted", "the schedule ended before the job began"
         what = f"the job of schedule {self.name!r} (due {run.time:%Y-%m-%dT%H:%M:%SZ}, attempt {run.attempt})"
-        given_up = Signal()
+        given_up, own_end = Signal(), asyncio.Event()
 
         def call_job() -> object:
             running_job.set(run)
@@ -60,14 +60,13 @@ class Job:
         job = Callback(call_job, stop)
         with ExitStack() as timers:
             timers.enter_context(self.waits.sparing_job(stop))
-            self._start_timers(timers, run, stop, lost, stopping, given_up)
+            self._start_timers(timers, run, stop, lost, stopping, given_up, own_end)
             error = await job.error(given_up)
-        # A job that raises after its schedule has ended counts as interrupted, even if `_MIN_GRACE` still delays
-        # `stop`. The stopping program may have closed the job's database, for example, and that is no failure of the
-        # job.
-        has_failed_at_stop = error is not None and stopping.is_set() and self.grace < _MIN_GRACE
-        if has_failed_at_stop and not stop.is_set():
-            stop.abort(HedgerowError("stopped", "its process stopped"))
+        # A job that has caused its own signal would do so in each attempt, and interrupted attempts have no limit.
+        is_own_signal = own_end.is_set() and stop.reason is not None and stop.reason.code == "stopped"
+        if error is not None and is_own_signal and not self._is_closed_by_program:
+            log_failure(f"{what} failed", error)
+            return "failed", message_of(error)
         if error is not None and not (stop.is_set() and is_interruption(error)):
             log_failure(f"{what} failed", error)
         if reason := given_up.reason or stop.reason:
@@ -82,14 +81,27 @@ class Job:
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
         return ("ok", "") if error is None else ("failed", message_of(error))
 
+    @property
+    def _is_closed_by_program(self) -> bool:
+        """Whether other code than the client's own jobs, tasks and handlers has begun to close it."""
+        return self.closing.is_set() and not self.work.has_closed_client
+
     def _start_timers(
-        self, timers: ExitStack, run: object, stop: Signal, lost: Signal, stopping: Signal, given_up: Signal
+        self,
+        timers: ExitStack,
+        run: object,
+        stop: Signal,
+        lost: Signal,
+        stopping: Signal,
+        given_up: Signal,
+        own_end: asyncio.Event,
     ) -> None:
         """Sets `stop` after the job's timeout, a loss of its lock, or its grace.
 
         After another `_JOB_STOP_TIMEOUT` it sets `given_up`, so the client stops waiting for a job that ignores `stop`.
         In a closing client that time begins when the last job's grace is over. If only the schedule has ended, the job
-        may take any time, since the open client goes on renewing its lock.
+        may take any time, since the open client goes on renewing its lock. Sets `own_end` if the job itself ends its
+        schedule or closes its client.
         """
 
         def after(seconds: float, callback: Callable[[], object]) -> None:
@@ -110,8 +122,9 @@ class Job:
 
         def begin_grace() -> None:
             """Runs in the context of the code that has ended the schedule."""
-            is_own_end = running_job.get() is run and (self.work.has_closed_client or not self.closing.is_set())
-            if grace := max(self.grace, _MIN_GRACE if is_own_end else 0):
+            if running_job.get() is run and not self._is_closed_by_program:
+                own_end.set()
+            if grace := max(self.grace, _MIN_GRACE if own_end.is_set() else 0):
                 after(grace, end_grace)
             else:
                 end_grace()

@@ -124,6 +124,15 @@ test("a job that ends its schedule after an await is ok", async () => {
   expect(await outcomeOf(other, "once")).toBe("ok");
 });
 
+test("a job that stops its node and throws has failed", async () => {
+  const { own, other } = await startTwo();
+  await run(own, "once", () => async () => {
+    await own.stop();
+    throw new Error("no paper");
+  });
+  expect(await outcomeOf(other, "once")).toBe("failed");
+});
+
 /** Each ends the job "report", and calls `setFlag`, at which that job returns. */
 const SHUTDOWNS: Record<string, (node: Hedgerow, end: () => void, setFlag: () => void) => unknown> =
   {

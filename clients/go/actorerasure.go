@@ -17,6 +17,8 @@ type ErasedActor struct {
 	IDs int
 	// Number of deleted queued calls. Nodes before 0.11.0 do not count them.
 	QueuedCalls int
+	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour.
+	Found bool
 }
 
 // EraseActor erases the actor with this key for good: its state with the history, its alarms, and the results of its
@@ -39,5 +41,6 @@ func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error
 	})
 	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
 	erased.QueuedCalls = int(response.GetQueuedCalls())
+	erased.Found = response.GetFound() || erased != ErasedActor{}
 	return erased, namingRelease(err, p.what, "0.9.0")
 }

@@ -20,8 +20,9 @@ func TestEraseActorForgetsOneActorWithItsIDs(t *testing.T) {
 	must(Deposit.Call(ctx, first.WithID("b"), 5))
 	must(Deposit.Call(ctx, other.WithID("b"), 7))
 
-	expect(t, must(cluster.EraseActor(ctx, first.Key())), hedgerow.ErasedActor{HadState: true, IDs: 2})
-	expect(t, must(cluster.EraseActor(ctx, first.Key())), hedgerow.ErasedActor{})
+	expect(t, must(cluster.EraseActor(ctx, first.Key())), hedgerow.ErasedActor{Found: true, HadState: true, IDs: 2})
+	expect(t, must(cluster.EraseActor(ctx, first.Key())), hedgerow.ErasedActor{Found: true})
+	expect(t, must(cluster.EraseActor(ctx, other.Key()+" ")), hedgerow.ErasedActor{})
 	retried := []int{must(Deposit.Call(ctx, first.WithID("b"), 5)), must(Deposit.Call(ctx, other.WithID("b"), 7))}
 	expect(t, retried, "[5 7]")
 	expectError(t, errOf(cluster.EraseActor(ctx, "plain")), hedgerow.ErrInvalidArgument, "state prefix")

@@ -14,7 +14,7 @@ export interface ActorEraser {
    *
    * @example
    * await using client = connect("http://127.0.0.1:9090");
-   * const { hadState, alarms, ids } = await client.eraseActor("games/7");
+   * const { found } = await client.eraseActor("games/7"); // false after a typing mistake
    */
   eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
 }

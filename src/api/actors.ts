@@ -55,6 +55,11 @@ export type Actors = readonly Actor<any>[];
 
 /** The rows that an erasure of an actor has found and purged. */
 export interface ErasedActor {
+  /**
+   * False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry has
+   * the same result. Hedgerow always sets this field.
+   */
+  readonly found?: boolean;
   /** Whether the key had a state. The history of a deleted state is erased too. */
   readonly hadState: boolean;
   /** Number of erased alarms. */

@@ -4,6 +4,14 @@ import type { CliContext, Output } from "./context.ts";
 
 type Rows = readonly (readonly string[])[];
 
+const OUTER_SPACE = /(?<=^|[/:])\s+|(?<!\s)\s+(?=[/:]|$)/g;
+
+/** A key for people. White space at its ends and beside its separators is escaped, or two keys would look the same. */
+export function keyText(key: string): string {
+  const escape = (space: string) => `\\u${space.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return oneLine(key).replace(OUTER_SPACE, (spaces) => spaces.replace(/\s/g, escape));
+}
+
 /** Formats rows as aligned columns, with the heading as first row. */
 export function table(rows: Rows, widths: readonly number[] = columnWidths(rows)): string {
   const lines = rows.map((row) => {
@@ -47,8 +55,10 @@ export async function printPages<Column extends string>(
     if (json) {
       await write((isFirst ? "[" : ",") + rows.map((row) => JSON.stringify(row)).join());
     } else {
-      const keys = Object.keys(columns) as Column[];
-      const cells = rows.map((row) => keys.map((key) => row[key]));
+      const names = Object.keys(columns) as Column[];
+      const cells = rows.map((row) =>
+        names.map((name) => (name === "key" ? keyText(row[name]) : row[name])),
+      );
       if (isFirst) cells.unshift(Object.values<string>(columns));
       widths ??= columnWidths(cells);
       await write(table(cells, widths));

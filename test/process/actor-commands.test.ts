@@ -127,6 +127,7 @@ test("the runbook's command erases one actor, and a scope may do so only with rw
   expect(keys).toHaveLength(3);
   expect(await json("actor erase subs/1")).toEqual({
     key: "subs/1",
+    found: true,
     hadState: false,
     alarms: 0,
     ids: 0,
@@ -136,7 +137,12 @@ test("the runbook's command erases one actor, and a scope may do so only with rw
   expect([await codeOf("actor erase subs/1"), await codeOf("actor show subs/10")]).toEqual([0, 0]);
   for (const line of ["actor erase subs/10", "actor cancel-alarm subs/10 renew"])
     expect((await run(line, TOKENS.scope)).stderr).toContain('may not write "subs/10"');
-  expect(await node.eraseActor("subs/10")).toEqual({ hadState: true, alarms: 2, ids: 1 });
+  expect(await node.eraseActor("subs/10")).toEqual({
+    found: true,
+    hadState: true,
+    alarms: 2,
+    ids: 1,
+  });
 });
 
 test("each refusal is one line with the fix, and changes nothing", async () => {

@@ -31,8 +31,18 @@ test("eraseActor forgets one actor with its alarms and ids, and needs the right 
   expect([await pay("1"), await pay("10")]).toEqual([6, 5]);
 
   expect(await failureOf(reader.eraseActor("subs/1"))).toMatchObject({ code: "forbidden" });
-  expect(await service.eraseActor("subs/1")).toEqual({ hadState: true, alarms: 2, ids: 1 });
-  expect(await service.eraseActor("subs/1")).toEqual({ hadState: false, alarms: 0, ids: 0 });
+  expect(await service.eraseActor("subs/1")).toEqual({
+    found: true,
+    hadState: true,
+    alarms: 2,
+    ids: 1,
+  });
+  expect(await service.eraseActor("subs/1")).toEqual({
+    found: true,
+    hadState: false,
+    alarms: 0,
+    ids: 0,
+  });
   expect([await pay("1"), await pay("10")]).toEqual([5, 5]);
   expect(await failureOf(service.eraseActor("plain"))).toMatchObject({ code: "invalid_argument" });
 }, 180_000);

@@ -186,5 +186,6 @@ def test_an_erasure_forgets_one_actor_with_its_alarms_and_ids(server: Node) -> N
         assert asyncio.run(erase(first.key)) == hedgerow.ErasedActor(had_state=False, alarms=0, ids=0)
         assert asyncio.run(erase(second.key)) == hedgerow.ErasedActor(had_state=True, alarms=0, ids=1)
         assert first.with_id("paid").call(Subscription.pay, 7) == 7
+        assert not cluster.erase_actor(f"{first.key} ").found
         with raises("invalid_argument", "state prefix"):
             cluster.erase_actor("plain")

@@ -13,7 +13,7 @@ import { CLIENT_FLAGS } from "../flags.ts";
 import { CALL_COLUMNS, callCells, callJson } from "../inbox/call-output.ts";
 import { lacksInboxService } from "../inbox/older-nodes.ts";
 import { entryJson } from "../keys/entry-output.ts";
-import { printJson, table } from "../output.ts";
+import { keyText, printJson, table } from "../output.ts";
 import { timeCell } from "../schedules/run-output.ts";
 import { ACTOR_OPERAND } from "./operands.ts";
 
@@ -45,7 +45,7 @@ export default command({
       });
     } else {
       const facts = table([
-        ["key", key],
+        ["key", keyText(key)],
         ["owner", owner || "none"],
         ["written", timeCell(state?.timestamp)],
         ["version", state?.version ?? "-"],

@@ -5,7 +5,7 @@ import { type Entry, GetRequestSchema } from "../../gen/hedgerow/v1/hedgerow_pb.
 import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
-import { printPages } from "../output.ts";
+import { keyText, printPages } from "../output.ts";
 import { entryJson, entryText } from "./entry-output.ts";
 
 /** Value of `--limit` for a key's oldest version. */
@@ -61,7 +61,7 @@ export default command({
       await printPages(context, rows(), { json, columns, none });
     } else {
       const columns = { ...when, leader: "WRITTEN BY", value: "VALUE" };
-      await printPages(context, rows(), { json, columns, none: `no version of ${key}` });
+      await printPages(context, rows(), { json, columns, none: `no version of ${keyText(key)}` });
     }
   },
 });

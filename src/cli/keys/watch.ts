@@ -8,6 +8,7 @@ import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { retryLine } from "../exit.ts";
 import { JSON_FLAG, SERVER_FLAGS, typedFlags, values } from "../flags.ts";
+import { keyText } from "../output.ts";
 import { entryJson, entryText } from "./entry-output.ts";
 
 /** Value of `--from` instead of a version: start with the oldest version. */
@@ -111,5 +112,5 @@ async function* prefixSteps(
 
 function lineOf(entry: Entry, column: "leader" | "key"): string {
   const { timestamp, version, value } = entryText(entry);
-  return [timestamp, version, entry[column], value].map(oneLine).join("  ");
+  return [timestamp, version, keyText(entry[column]), value].map(oneLine).join("  ");
 }

@@ -1,5 +1,6 @@
 import type { ErasedActor } from "../../api/actors.ts";
 import { HedgerowError } from "../../errors.ts";
+import { erasedActorOf } from "../../portable/erased-actor.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { ProtocolClient } from "../api.ts";
@@ -12,11 +13,7 @@ export async function eraseActor(
   options?: CallOptions,
 ): Promise<ErasedActor> {
   try {
-    const { hadState, alarms, ids, queuedCalls } = await client.eraseActor(
-      request,
-      callOf(options),
-    );
-    return { hadState, alarms, ids, ...(queuedCalls && { queuedCalls }) };
+    return erasedActorOf(await client.eraseActor(request, callOf(options)));
   } catch (cause) {
     if (!isUnknownMethod(cause)) throw cause;
     const problem = "eraseActor: the node is of an older release";

@@ -11,6 +11,7 @@ import { callOwner } from "../../owners/call-owner.ts";
 import { checkCallers, currentCallers } from "../../owners/callers.ts";
 import type { Owners } from "../../owners/owners.ts";
 import { checkAlarmName } from "../../portable/alarm-policies.ts";
+import { erasedActorOf } from "../../portable/erased-actor.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -196,8 +197,7 @@ export class ActorAdmin {
     const { response } = await this.#askOwner(actor, eraseOwnedActor, request, async (writer) => ({
       response: await eraseUntilEmpty(rows, writer),
     }));
-    const { hadState = false, alarms = 0, ids = 0, queuedCalls } = response ?? {};
-    return { hadState, alarms, ids, ...(queuedCalls && { queuedCalls }) };
+    return erasedActorOf(response ?? {});
   }
 
   async #withActor<T>(
@@ -265,10 +265,11 @@ export class ActorAdmin {
  * handlers from running, so an owner that this node does not know yet may write new rows during a pass.
  */
 async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promise<ErasedActor> {
-  const total = { hadState: false, alarms: 0, ids: 0 };
+  const total = { found: false, hadState: false, alarms: 0, ids: 0 };
   for (let queuedCalls = 0; ;) {
     const { foundRows, hadState, alarms, ids, ...pass } = await rows.erase(writer);
     queuedCalls += pass.queuedCalls ?? 0;
+    total.found ||= pass.found === true;
     if (!foundRows) return { ...total, ...(queuedCalls > 0 && { queuedCalls }) };
     total.hadState ||= hadState;
     total.alarms += alarms;

@@ -90,7 +90,8 @@ export class ActorRows {
   async erase(writer: ActorWriter): Promise<Erasure> {
     const calls = (await this.options.inbox?.erase(this.key, this.operation.limits())) ?? 0;
     try {
-      return { ...(await this.#purgeRows(writer)), ...(calls > 0 && { queuedCalls: calls }) };
+      const purged = await this.#purgeRows(writer);
+      return calls > 0 ? { ...purged, found: true, queuedCalls: calls } : purged;
     } catch (error) {
       if (calls === 0) throw error;
       throw new HedgerowError("outcome_unknown", messageOf(error), { cause: error });
@@ -122,7 +123,9 @@ export class ActorRows {
       if (!foundRows) throw error;
       throw new HedgerowError("outcome_unknown", messageOf(error), { cause: error });
     }
-    return { ...erased, ids, foundRows };
+    // The tombstones of an earlier erasure count, since this call may be the retry of that erasure.
+    const found = foundRows || heads[0] !== null || (await this.hasCompanionRows());
+    return { ...erased, ids, found, foundRows };
   }
 
   /**

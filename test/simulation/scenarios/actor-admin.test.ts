@@ -387,6 +387,7 @@ test.each(OWNERS)(
       for (let i = 0; i < 120; i++) story.callWithId("", `call-${i}`);
     });
     expect(story.value(story.actors.erase(KEY, {}))).toEqual({
+      found: true,
       hadState: true,
       alarms: 2,
       ids: 121,
@@ -399,6 +400,7 @@ test.each(OWNERS)(
     const before = story.rows();
     for (const key of [KEY, "games/unknown"])
       expect(story.value(story.actors.erase(key, {}))).toEqual({
+        found: key === KEY,
         hadState: false,
         alarms: 0,
         ids: 0,
@@ -417,6 +419,7 @@ test.each(OWNERS)(
       story.put(JSON.stringify({ renew: FAILED }), ROW);
     });
     expect(story.value(story.actors.erase(KEY, {}))).toEqual({
+      found: true,
       hadState: false,
       alarms: 2,
       ids: 2,
@@ -426,14 +429,19 @@ test.each(OWNERS)(
 );
 
 test.each([
-  ["its state, alarms and ids", `renew:${HOUR_MS}`, false, { hadState: true, alarms: 1, ids: 1 }],
+  [
+    "its state, alarms and ids",
+    `renew:${HOUR_MS}`,
+    false,
+    { found: true, hadState: true, alarms: 1, ids: 1 },
+  ],
   [
     "the alarms and ids that a purge has left",
     `renew:${HOUR_MS}`,
     true,
-    { hadState: false, alarms: 1, ids: 1 },
+    { found: true, hadState: false, alarms: 1, ids: 1 },
   ],
-  ["the ids that a purge has left", "", true, { hadState: false, alarms: 0, ids: 1 }],
+  ["the ids that a purge has left", "", true, { found: true, hadState: false, alarms: 0, ids: 1 }],
 ])(
   "after the removal of its prefix, an actor's erasure purges %s",
   (_, message, isPurged, erased) => {
@@ -446,6 +454,7 @@ test.each([
     expect(story.value(story.actors.erase(KEY, {}))).toEqual(erased);
     expect(story.liveKeys()).toEqual(others);
     expect(story.value(story.actors.erase(KEY, {}))).toEqual({
+      found: true,
       hadState: false,
       alarms: 0,
       ids: 0,
@@ -468,7 +477,12 @@ test("an erasure waits for a running attempt, and the retry of a call creates th
   const story = new AdminStory();
   story.callWithId(`renew:${HOUR_MS}`, "first");
   story.startSlowCharge(3_000);
-  expect(story.value(story.actors.erase(KEY, {}))).toEqual({ hadState: true, alarms: 2, ids: 1 });
+  expect(story.value(story.actors.erase(KEY, {}))).toEqual({
+    found: true,
+    hadState: true,
+    alarms: 2,
+    ids: 1,
+  });
   story.pass(10_000);
   expect(story.liveKeys()).toEqual([]);
   story.callWithId(`renew:${HOUR_MS}`, "first");

@@ -192,6 +192,8 @@ class ErasedActor:
     """Number of erased results of calls with an id."""
     queued_calls: int = 0
     """Number of deleted queued calls. Nodes before 0.11.0 do not count them."""
+    found: bool = True
+    """False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour."""
 
 
 @dataclass(frozen=True, slots=True)

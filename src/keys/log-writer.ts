@@ -21,7 +21,14 @@ import type { WriteSender } from "./commit/write-sender.ts";
 import type { LogFormat } from "./log-format.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { entryLimitsOf, type StoredLogOptions } from "./options.ts";
+import type { LogReader } from "./read/log-reader.ts";
 import { isHiddenFrom } from "./read/prefix-rules.ts";
+import {
+  checkStates,
+  checkVersionKept,
+  RESTORES,
+  type Restoration,
+} from "./state-prefixes/state-checks.ts";
 import { checkEntryId, requireTtl } from "../api/checks/keys.ts";
 import {
   type Change,
@@ -44,6 +51,7 @@ type Removal = keyof typeof TOMBSTONES;
 export interface LogWriterOptions extends StoredLogOptions {
   readonly format: LogFormat;
   readonly sender: WriteSender;
+  readonly reader: Pick<LogReader, "get">;
 }
 
 /** Turns users' calls into checked writes, limits how many are in progress, and hands them to the `WriteSender`. */
@@ -63,6 +71,13 @@ export class LogWriter {
   put(key: string, value: string, options: PutOptions): Promise<PutResult> {
     const changes = [{ key, value, mark: markFor("put", options) }];
     return this.#write("put", changes, conditionsOn(key, options), options);
+  }
+
+  /** Like `put`, but refuses a state that would break its actor. */
+  putForUser(key: string, value: string, options: PutOptions = {}): Promise<PutResult> {
+    const changes = [{ key, value, mark: markFor("put", options) }];
+    const unversioned = checkStates(changes, this.options.statePrefixes);
+    return this.#write("put", changes, conditionsOn(key, options), options, undefined, unversioned);
   }
 
   /** Deletes or purges a key. */
@@ -120,24 +135,28 @@ export class LogWriter {
     options: TransactionOptions = {},
     queuedCall?: string,
   ): Promise<PutResult> {
-    const changes: Change[] = [
-      ...(transaction.put ?? []).map((put) => ({
-        key: put.key,
-        value: put.value,
-        mark: markFor("transaction", put),
-      })),
-      ...(transaction.delete ?? []).map((key) => ({ key, value: "", mark: TOMBSTONES.delete })),
-    ];
-    const conditions = (transaction.if ?? []).map(({ key, version }) => ({ key, version }));
+    const { changes, conditions } = partsOf(transaction);
     return this.#write("transaction", changes, conditions, options, queuedCall);
   }
 
+  /** Like `transact`, but refuses a state that would break its actor, unless an import restores it. */
+  transactForUser(
+    transaction: Transaction,
+    options: TransactionOptions & Restoration = {},
+  ): Promise<PutResult> {
+    const { changes, conditions } = partsOf(transaction);
+    const unversioned = options[RESTORES] ? null : checkStates(changes, this.options.statePrefixes);
+    return this.#write("transaction", changes, conditions, options, undefined, unversioned);
+  }
+
+  /** `unversioned` has the keys whose stored states must have no version. */
   async #write(
     what: string,
     changes: readonly Change[],
     conditions: readonly Condition[],
     options: PutOptions & Admission & Validity,
     queuedCall?: string,
+    unversioned: readonly string[] | null = null,
   ): Promise<PutResult> {
     const { runtime, shutdown, putTimeoutMs, sender, format, onFenced } = this.options;
     let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
@@ -146,8 +165,9 @@ export class LogWriter {
     if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     // A write that needs nothing must not await here: a later write of its key would overtake it.
-    if (!format.allows(write) || lacksFence(write) || this.#order.isBehind(write)) {
+    if (unversioned || !format.allows(write) || lacksFence(write) || this.#order.isBehind(write)) {
       using ticket = this.#order.takeTicket(write);
+      if (unversioned) await this.#checkVersionsKept(unversioned, operation);
       write = await this.#prepare(write, operation, ticket);
     }
     const isDirect = options.directWrite === true || queuedCall !== undefined || isOversized(write);
@@ -187,6 +207,17 @@ export class LogWriter {
     return { ...write, fence };
   }
 
+  /** A failed read has written nothing, so its error must not suggest an unknown outcome. */
+  async #checkVersionsKept(keys: readonly string[], operation: Operation): Promise<void> {
+    const read = (key: string) => this.options.reader.get(key, operation.limits());
+    const entries = await Promise.all(keys.map(read)).catch((cause: unknown) => {
+      if (!HedgerowError.is(cause) || !isOutcomeUnknown(cause)) throw cause;
+      const message = `${operation.what}: cannot read the stored state (${cause.message}): try again`;
+      throw new HedgerowError("unavailable", message, { cause });
+    });
+    for (const { key, value } of entries.flat()) checkVersionKept(key, value);
+  }
+
   #idFor({ id, noAppend }: PutOptions): string {
     if (noAppend === true) {
       if (id === undefined || id === NO_APPEND_ID) return NO_APPEND_ID;
@@ -203,6 +234,19 @@ export class LogWriter {
       'the condition "-" holds after every noAppend put: pass the `version` of an entry, not its `id`',
     );
   }
+}
+
+function partsOf(transaction: Transaction): Pick<Write, "changes" | "conditions"> {
+  const changes: Change[] = [
+    ...(transaction.put ?? []).map((put) => ({
+      key: put.key,
+      value: put.value,
+      mark: markFor("transaction", put),
+    })),
+    ...(transaction.delete ?? []).map((key) => ({ key, value: "", mark: TOMBSTONES.delete })),
+  ];
+  const conditions = (transaction.if ?? []).map(({ key, version }) => ({ key, version }));
+  return { changes, conditions };
 }
 
 function conditionsOn(key: string, { ifVersion }: DeleteOptions): Condition[] {

@@ -175,7 +175,7 @@ function openParts(options: StoredLogOptions, commits: CommitObservers): LogPart
     reader,
     expiry,
     time: new LogTimeReader(options.store, logClock),
-    writer: new LogWriter({ ...options, format, sender }),
+    writer: new LogWriter({ ...options, format, sender, reader }),
     server: new CommitServer({ ...options, format, logClock, committer: fenced }),
     committers: [fenced, direct, forQueuedCalls],
   };

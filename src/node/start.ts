@@ -268,6 +268,8 @@ async function startParts(
   if (checked.tls === "none" && network === undefined && !checked.isQuiet)
     logger.warn("peers speak plain text: use --tls none only in a network that you trust");
   await starting.race(outsideTraces(() => core.start()));
+  // A node without shards needs the state prefixes too, since it checks the states that its users write.
+  if (store?.log) await starting.race(outsideTraces(() => core.log.statePrefixes.load()));
   logger.info("started", { address, name: config.name, label: config.label });
   if (checked.passive && store !== null && core.members().length === 1) {
     const fix = "give it the store and the lock name of a running cluster";

@@ -87,6 +87,8 @@ export const SCOPED_METHODS: {
     conditions: each((scope, { key }) => scope.nameRefusal("read", key)), // a conflict shows the version
     puts: each((scope, { key }) => scope.nameRefusal("write", key)),
     deletes: each(writes),
+    restores: (scope, restores) =>
+      restores ? scope.refusalError("import", "use a token that the node lists as rw") : null,
     fence: fences,
   },
   delete: { ...REMOVAL },

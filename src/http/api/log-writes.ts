@@ -13,6 +13,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { PutResult, TransactionOptions } from "../../api/keys.ts";
 import { VALID_UNTIL, type Validity } from "../../keys/commit/log-clock.ts";
+import { RESTORES, type Restoration } from "../../keys/state-prefixes/state-checks.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
@@ -57,7 +58,11 @@ function transact(
     put: request.puts.map(putFromWire),
     delete: request.deletes,
   };
-  return node.transaction(transaction, optionsOf(request, call));
+  const options: TransactionOptions & Restoration = {
+    ...optionsOf(request, call),
+    [RESTORES]: request.restores,
+  };
+  return node.transaction(transaction, options);
 }
 
 /** Handles a Transact with `no_append`, which the library knows only as a put. */
@@ -84,7 +89,7 @@ async function remove(
   request: DeleteRequest | PurgeRequest,
   call: ServedCall,
 ): Promise<Omit<MessageInitShape<typeof DeleteResponseSchema>, "$typeName">> {
-  const { key, prefix, id, ifVersion } = request;
+  const { key, prefix, partial, id, ifVersion } = request;
   const options = optionsOf(request, call);
   if ((key === "") === (prefix === "")) {
     const problem = key === "" ? "the request names no keys" : "the request has key and prefix";
@@ -94,7 +99,7 @@ async function remove(
   if (id !== "" || ifVersion !== undefined) {
     throw usageError(`${what}: a prefix takes no id and no if_version: drop them, or give a key`);
   }
-  return { count: await node[what]({ prefix }, options) };
+  return { count: await node[what]({ prefix, partial }, options) };
 }
 
 /** The options that all writes share. The gate alone limits the writes of clients. */

@@ -7,6 +7,7 @@ import { AlarmAdmin } from "../../../src/states/alarms/alarm-admin.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
+import { restoreState } from "../../kit/restore-state.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { Subscription } from "../subscriptions.ts";
 import { ALARM_TOKENS, DECLINED, TroubledShop } from "../troubled-alarms.ts";
@@ -162,7 +163,7 @@ testInBrowser(
     await failureOf(cluster.actor(Broken, "cy").pay(1));
     await page.goto(`${url}/#/keys?key=subs/cy`);
     await shown(page, "#state-warnings", /A call has failed with this state: .*paid/);
-    await cluster.put("subs/cy", "five");
+    await restoreState(url, "subs/cy", "five");
     await shown(page, "#state-warnings", /^The state is not a JSON object[^.]*\.$/);
     await page.locator("#cluster-tab").click();
 

@@ -8,6 +8,7 @@ import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 
 /** Longer than the default minute with the leader's pauses, and than the first cleaning for `keepVersions`. */
+const OLD = '{"old":true}';
 const KEEP_MS = 150_000;
 const TRIMMED_MS = 240_000;
 
@@ -33,16 +34,16 @@ describeWithPostgres("on PostgreSQL", () => {
       await addPrefix("subs/", "--keep-history", `${KEEP_MS / 1e3}s`);
       await addPrefix("users/", "--keep-history", "30d");
       const keys = ["plain", "games/1", "subs/replaced", "subs/deleted", "users/1"];
-      for (const key of keys) await node.put(key, "old");
+      for (const key of keys) await node.put(key, OLD);
       const replacedAt = performance.now();
       for (const key of keys)
-        await (key === "subs/deleted" ? node.delete(key) : node.put(key, "new"));
+        await (key === "subs/deleted" ? node.delete(key) : node.put(key, "{}"));
 
       /** Milliseconds from the replacement until the old value is gone. */
       const keptMs = async (key: string) => {
         const isTrimmed = async () => {
           await Bun.sleep(1_000);
-          return !(await node.get(key, { limit: 5 })).some(({ value }) => value === "old");
+          return !(await node.get(key, { limit: 5 })).some(({ value }) => value === OLD);
         };
         await until(`${key} is trimmed`, isTrimmed, TRIMMED_MS);
         return performance.now() - replacedAt;

@@ -7,6 +7,7 @@ import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { serve, startProcess } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { findPostgres, PostgresServer } from "../../../kit/postgres/server.ts";
+import { restoreState } from "../../../kit/restore-state.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 import { ROOT } from "../manual.ts";
 import { blockWith, runCommands } from "../shell.ts";
@@ -120,6 +121,7 @@ async function startService(language: Language) {
     port,
     alarmsOf,
     waitFor,
+    restore: (key: string, value: string) => restoreState(url, key, value, token),
     run: (commands: string) => runCommands(commands, folder, env),
     /** Posts JSON to the service once it listens, and returns the response's status. */
     async post(path: string, json: object): Promise<number> {
@@ -193,10 +195,10 @@ describe.each([...LANGUAGES])("%s", (language) => {
   });
 
   test("a queued call uses no attempt while its worker lacks the method, a parameter or the version", async () => {
-    const { cluster, database, start, waitFor } = await startService(language);
+    const { cluster, database, restore, start, waitFor } = await startService(language);
     await start("ann"); // the service has attached
     await cluster.put(`${PREFIX}version`, '{"__hedgerow_version":2}');
-    await cluster.put(`${PREFIX}failure`, "no JSON");
+    await restore(`${PREFIX}failure`, "no JSON");
     const calls = {
       failure: { method: "start" },
       method: { method: "pause" },

@@ -41,7 +41,7 @@ const ALARM_CHANGE = "alarmInMs alarmAtMs cancelAlarm";
 
 const REMOVAL: OpenMethod = {
   names: { key: "write", prefix: "write prefix", "fence.name": "write" },
-  others: `ifVersion ${WRITE_OPTIONS}`,
+  others: `ifVersion partial ${WRITE_OPTIONS}`,
   request: (key) => ({ key, fence: { name: key, token: "1" } }),
 };
 
@@ -73,7 +73,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
       deletes: "write",
       "fence.name": "write",
     },
-    others: `conditions.version puts.value puts.ttl puts.ephemeral noAppend ${WRITE_OPTIONS}`,
+    others: `conditions.version puts.value puts.ttl puts.ephemeral noAppend restores ${WRITE_OPTIONS}`,
     request: (key) => ({
       conditions: [{ key }],
       puts: [{ key }],

@@ -83,7 +83,7 @@ beforeAll(async () => {
   const { node } = cluster.leader;
   // A watch responds only if its key exists.
   for (const key of [EXISTING, "shop/watchLog", "flags/watchLog", "unchecked/watchLog"])
-    await node.put(key, "secret");
+    await node.put(key, '{"secret":true}');
   await node.lock(EXISTING, { leaseMs: 600_000 }).acquire();
   await node.semaphore(EXISTING, 9).acquire({ owner: "o" });
   for (const name of [EXISTING, "nightly"])

@@ -83,7 +83,7 @@ describeWithPostgres("queued calls beside others", () => {
     await node.put("lists/a", '{"items":[],"__hedgerow_version":2}');
     await queue("lists/a", "1");
     await rowWith("error");
-    await node.put("lists/a", '{"items":[]}');
+    await node.put("lists/a", '{"items":[],"__hedgerow_version":1}');
     await drained();
     expect(seen).toMatchObject([{ unended: 1 }]);
   });

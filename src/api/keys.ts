@@ -85,9 +85,11 @@ export interface UpdateResult<Value extends string | undefined = string | undefi
   readonly changed: boolean;
 }
 
-/** Selects all keys that begin with `prefix`, which must not be empty. */
+/** Selects the keys to delete or purge: all that begin with `prefix`, which must end with `/` or `:`. */
 export interface KeyPrefix {
   readonly prefix: string;
+  /** Allows a prefix with any ending. Then `customers/7` includes `customers/70`. */
+  readonly partial?: boolean | undefined;
 }
 
 /** `timeoutMs` applies to each page of 100 keys. */

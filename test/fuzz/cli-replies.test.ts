@@ -14,7 +14,7 @@ const PRINTING = [
   "put key value --ttl 5s",
   "get --prefix key --limit 1",
   "delete key",
-  "purge --prefix key",
+  "purge --prefix key/",
   "send hello",
   "send hello --key k",
   "owner key --explain",

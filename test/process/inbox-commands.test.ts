@@ -158,7 +158,7 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
       });
       expect(await json("actor erase subs/1")).toMatchObject({ queuedCalls: 3 });
       expect(await node.eraseActor("subs/2")).toMatchObject({ queuedCalls: 3 });
-      expect(await node.eraseActor("subs/2")).toEqual({ hadState: false, alarms: 0, ids: 0 });
+      expect(await node.eraseActor("subs/2")).toMatchObject({ found: false });
     }
   });
 
@@ -223,7 +223,7 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
       ["retry subs/1 ", "ID is empty"],
       ["calls ", "empty"],
       ["retry-all ", "PREFIX is empty"],
-      ["retry-all subs/1", "shop", TOKENS.scope],
+      ["retry-all subs/1 --partial", "shop", TOKENS.scope],
       ["retry subs/1", "write access", TOKENS.ro],
       ["discard subs/10 --all", "shop", TOKENS.scope],
       ["calls sbus/7", "shop", TOKENS.scope],

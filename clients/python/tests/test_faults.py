@@ -107,7 +107,7 @@ def test_each_write_passes_on_direct_write(node: Node) -> None:
         cluster.transaction(put={"direct": "3"}, direct_write=True)
         for purge in False, True:
             cluster.delete("direct", purge=purge, direct_write=True)
-            cluster.delete_prefix("direct", purge=purge, direct_write=True)
+            cluster.delete_prefix("direct/", purge=purge, direct_write=True)
         assert [each.args[2].direct_write for each in call.call_args_list] == [True] * 7
 
 
@@ -117,7 +117,7 @@ def test_each_async_write_passes_on_direct_write(node: Node) -> None:
             await cluster.put("direct-async", "1", direct_write=True)
             await cluster.transaction(put={"direct-async": "2"}, direct_write=True)
             await cluster.delete("direct-async", direct_write=True)
-            await cluster.delete_prefix("direct-async", direct_write=True)
+            await cluster.delete_prefix("direct-async", partial=True, direct_write=True)
 
     with patch.object(Calls, "call", autospec=True, side_effect=Calls.call) as call:
         asyncio.run(main())

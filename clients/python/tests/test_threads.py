@@ -37,6 +37,10 @@ def test_a_transaction_writes_all_or_nothing(cluster: Cluster) -> None:
     assert (caught.value.key, cluster.keys("t/")) == ("t/todo", ["t/todo"])
     cluster.transaction(if_versions={"t/todo": todo.version}, put={"t/done": Value("x", ttl=60)}, delete=["t/todo"])
     assert [(entry.key, entry.ttl) for entry in cluster.list("t/")] == [("t/done", timedelta(minutes=1))]
+    for purge in False, True:
+        with raises("invalid_argument", "partial"):
+            cluster.delete_prefix("t", purge=purge)
+        assert cluster.delete_prefix("t/none", purge=purge, partial=True) == 0
     assert cluster.delete_prefix("t/") == 1
 
 

@@ -24,6 +24,13 @@ export function requireTtl(what: string, ttl: string | number): number {
   throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
 }
 
+/** The problem of a prefix that ends within a name; null if it ends with a separator, or is empty. */
+export function partialPrefixProblem(prefix: string): string | null {
+  if (prefix === "" || prefix.endsWith("/") || prefix.endsWith(":")) return null;
+  const [given, other] = [prefix, `${prefix}0`].map((text) => JSON.stringify(text.slice(-200)));
+  return `the prefix ${given} does not end with / or :, so it also matches ${other}`;
+}
+
 /** Checks the id of an appended entry. */
 export function checkEntryId(id: string): void {
   checkText("id", id, MAX_ID_BYTES);

@@ -4,6 +4,7 @@ import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { checkWholePrefix, PARTIAL_FLAG } from "../whole-prefix.ts";
 import { checkAlarmPrefix, readAlarmPrefixes } from "./check-alarm-prefix.ts";
 
 /** Maximum keys that an error names. `--json` prints all. */
@@ -11,14 +12,16 @@ const NAMED_KEYS = 10;
 
 export default command({
   operands: { PREFIX: "beginning of the actors' keys, such as orders/" },
-  flags: { ...BULK_CLIENT_FLAGS, ...JSON_FLAG },
+  flags: { ...PARTIAL_FLAG, ...BULK_CLIENT_FLAGS, ...JSON_FLAG },
   async run(context, config, [prefix = ""]) {
     // An unset shell variable must not run the failed alarms of all prefixes.
     if (prefix === "") throw usageError('PREFIX is empty: give one that "hedgerow alarms" lists');
     let retried = 0;
     const skipped: SkippedKeys[] = [];
     await withBulkClient(context, config, async (client) => {
-      checkAlarmPrefix(prefix, await readAlarmPrefixes(client));
+      const statePrefixes = await readAlarmPrefixes(client);
+      checkAlarmPrefix(prefix, statePrefixes);
+      if (!statePrefixes.includes(prefix)) checkWholePrefix(prefix, config.partial);
       let after = "";
       do {
         const page = await client.retryAlarms({ prefix, after });

@@ -2,6 +2,7 @@ import { usageError } from "../../errors.ts";
 import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
+import { checkWholePrefix, PARTIAL_FLAG } from "../whole-prefix.ts";
 import { CALL_OPERANDS, changeCalls } from "./change-calls.ts";
 import { discardPrefix } from "./discard-prefix.ts";
 
@@ -24,18 +25,21 @@ export default command({
       },
       yes: { ...values.SWITCH, help: "with --prefix: do not ask for a confirmation" },
     }),
+    ...PARTIAL_FLAG,
     ...CLIENT_FLAGS,
   },
-  async run(context, { all, prefix, method, yes, ...config }, operands) {
+  async run(context, { all, prefix, method, yes, partial, ...config }, operands) {
     if (prefix !== "") {
       if (operands.length > 0 || all)
         throw usageError("--prefix chooses the calls by itself: leave out KEY, ID and --all");
+      checkWholePrefix(prefix, partial);
       const chosen = { prefix, method, yes, json: config.json };
       return await withBulkClient(context, config, (client) =>
         discardPrefix(context, client, chosen),
       );
     }
-    if (method !== "" || yes) throw usageError("--method and --yes need --prefix: give it");
+    if (method !== "" || yes || partial)
+      throw usageError("--method, --yes and --partial need --prefix: give it");
     if (operands.length === 0) throw usageError("KEY is missing: give it, or --prefix");
     const [key = "", id = ""] = operands;
     if (all === (id !== ""))

@@ -3,13 +3,15 @@ import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { checkWholePrefix, PARTIAL_FLAG } from "../whole-prefix.ts";
 import { callCount } from "./call-output.ts";
 
 export default command({
   operands: { PREFIX: "beginning of the actors' keys, such as subs/" },
-  flags: { ...BULK_CLIENT_FLAGS, ...JSON_FLAG },
+  flags: { ...PARTIAL_FLAG, ...BULK_CLIENT_FLAGS, ...JSON_FLAG },
   async run(context, config, [prefix = ""]) {
     if (prefix === "") throw usageError('PREFIX is empty: give one that "hedgerow inbox" lists');
+    checkWholePrefix(prefix, config.partial);
     let retried = 0;
     await withBulkClient(context, config, async (client) => {
       let after = "";

@@ -4,7 +4,8 @@ import { shellWord } from "../../runtime/printed-command.ts";
 import { type HedgerowClient, withClient } from "../client.ts";
 import { type AnyCommandSpec, command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
-import { printJson } from "../output.ts";
+import { keyText, printJson } from "../output.ts";
+import { checkWholePrefix, PARTIAL_FLAG } from "../whole-prefix.ts";
 import { printWritten } from "./entry-output.ts";
 import { IF_VERSION_FLAG, ifVersionOf, WRITE_FLAGS } from "./write-flags.ts";
 
@@ -22,17 +23,20 @@ export function removalCommand(what: "delete" | "purge"): AnyCommandSpec {
           help: `${what} all keys that begin with KEY, in steps of 100, and print their number`,
         },
       }),
+      ...PARTIAL_FLAG,
       ...IF_VERSION_FLAG,
       ...WRITE_FLAGS,
       ...CLIENT_FLAGS,
     },
     async run(context, config, [key = ""]) {
-      const { prefix, directWrite, id, fence, json } = config;
+      const { prefix, partial, directWrite, id, fence, json } = config;
       const ifVersion = ifVersionOf(config.ifVersion);
       if (prefix && (id !== "" || ifVersion !== undefined)) {
         throw usageError("--id and --if-version are for one key: drop them, or drop --prefix");
       }
-      const target = prefix ? { prefix: key } : { key };
+      if (prefix) checkWholePrefix(key, partial);
+      else if (partial) throw usageError("--partial needs --prefix: give it");
+      const target = prefix ? { prefix: key, ...(partial && { partial }) } : { key };
       const request = { ...target, id, ifVersion, directWrite, fence: fence ?? undefined };
       const { count, remark, ...written } = await withClient(context, config, async (client) => {
         const readMs = Math.min(MAX_READ_MS, Math.ceil(config.timeout / 2));
@@ -73,7 +77,7 @@ async function remarkOn(
 }
 
 function absenceRemark(key: string): string {
-  const remark = `there was no key ${key}`;
+  const remark = `there was no key ${keyText(key)}`;
   const prefix = key.replace(/\*+$/, "");
   if (prefix === "" || !/[*/]$/.test(key)) return remark;
   return `${remark}: for all keys that begin with ${prefix}, give --prefix ${shellWord(prefix)}`;

@@ -1,8 +1,10 @@
+import { partialPrefixProblem } from "../../api/checks/keys.ts";
 import { HedgerowError } from "../../errors.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { checkWholePrefix, PARTIAL_FLAG } from "../whole-prefix.ts";
 import { historyText } from "./history-time.ts";
 
 export default command({
@@ -19,11 +21,15 @@ export default command({
         help: "confirm that keys which already have this prefix may lose their older versions; without this flag, a prefix that has keys is refused",
       },
     }),
+    ...PARTIAL_FLAG,
     ...CLIENT_FLAGS,
   },
   async run(context, config, [prefix = ""]) {
     const keepHistoryMs = config.keepHistory ?? undefined;
     const { added } = await withClient(context, config, async (client) => {
+      const isPartial = partialPrefixProblem(prefix) !== null;
+      if (isPartial && !(await client.statePrefixes({})).prefixes.includes(prefix))
+        checkWholePrefix(prefix, config.partial);
       const request = { prefix, trimHistory: config.trimHistory };
       if (keepHistoryMs === undefined) return await client.addStatePrefix(request);
       // An older node would add the prefix, and ignore the time.

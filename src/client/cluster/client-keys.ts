@@ -76,10 +76,10 @@ export class ClientKeys {
 
   async removePrefix(
     what: "delete" | "purge",
-    prefix: string,
+    { prefix, partial }: api.KeyPrefix,
     options: api.PrefixDeleteOptions = {},
   ) {
-    const request = { prefix, ...writeFields(options) };
+    const request = { prefix, partial, ...writeFields(options) };
     return (
       (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0
     );

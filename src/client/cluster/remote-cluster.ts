@@ -325,7 +325,7 @@ export class RemoteCluster implements ConnectedClient, ActorEraser {
         checkRemoval(method, target, options);
         return typeof target === "string"
           ? this.parts.keys.remove(method, target, options)
-          : this.parts.keys.removePrefix(method, target.prefix, options);
+          : this.parts.keys.removePrefix(method, target, options);
       });
     return remove as Cluster["delete"];
   }

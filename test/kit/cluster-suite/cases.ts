@@ -58,7 +58,7 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
       [true, 600_000, 600_000],
     );
     await fails(() => allOf(b.scan(name, { signal: AbortSignal.abort() })), "canceled");
-    await a.purge({ prefix: name });
+    await a.purge({ prefix: name, partial: true });
   },
 
   async "a stale condition is a conflict with the current version"({ a, name }) {

@@ -7,8 +7,8 @@ import { PostgresServer } from "../../kit/postgres/server.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 
-/** Longer than the default minute with the leader's pauses, and than the first cleaning for `keepVersions`. */
 const OLD = '{"old":true}';
+/** Longer than the default minute with the leader's pauses, and than the first cleaning for `keepVersions`. */
 const KEEP_MS = 150_000;
 const TRIMMED_MS = 240_000;
 

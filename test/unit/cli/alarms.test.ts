@@ -61,7 +61,9 @@ test.each([["retry"], ["--prefix"]])(
       stdout: "",
       stderr: expect.stringMatching(/not_found.*"orders\/"|"orders\/".*not_found/),
     });
-    for (const text of ["ord", "orders/1"]) expect((await alarms([word, text])).code).toBe(0);
+    const flags = word === "retry" ? ["--partial"] : [];
+    for (const text of ["ord", "orders/1"])
+      expect((await alarms([word, text, ...flags])).code).toBe(0);
   },
 );
 

@@ -124,7 +124,7 @@ export function testKeyCommands(start: () => Promise<ServedCluster>): void {
       ["VERSION", "KEY", "VALUE"],
       ["1", "many/0000", "v"],
     ]);
-    expect(await printed("delete --prefix many/0")).toBe("deleted 1000 keys\n");
+    expect(await printed("delete --prefix many/0 --partial")).toBe("deleted 1000 keys\n");
     expect(await json("purge --prefix many/")).toEqual({ prefix: "many/", count: 1_001 });
     expect(await json("get --prefix many")).toMatchObject([{ key: "many" }]);
   });

@@ -43,7 +43,7 @@ test.each(Object.entries(WRITES))(
 const WITHOUT_ID: typeof WRITES = {
   "noAppend transaction": (client, key) =>
     client.transact({ puts: [{ key, ttl: { seconds: 60n } }], noAppend: true }),
-  "delete by prefix": (client, prefix) => client.delete({ prefix }),
+  "delete by prefix": (client, prefix) => client.delete({ prefix, partial: true }),
 };
 
 test.each(Object.entries(WITHOUT_ID))(

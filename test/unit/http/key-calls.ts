@@ -131,8 +131,8 @@ export function testKeyCalls(
     test("Delete and Purge of a prefix count their keys, and leave other keys", async () => {
       const { client, listed, prefix, a, b } = fresh();
       await client.transact({ puts: [`${a}1`, `${a}2`, b].map((key) => ({ key, value: "v" })) });
-      expect((await client.delete({ prefix: a })).count).toBe(2);
-      expect((await client.delete({ prefix: a })).count).toBe(0);
+      expect((await client.delete({ prefix: a, partial: true })).count).toBe(2);
+      expect((await client.delete({ prefix: a, partial: true })).count).toBe(0);
       expect(await listed()).toEqual([`${b}=v`]);
       expect((await client.purge({ prefix })).count).toBe(3);
     });

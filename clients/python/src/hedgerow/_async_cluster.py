@@ -259,16 +259,19 @@ class AsyncCluster:
         prefix: str,
         *,
         purge: bool = False,
+        partial: bool = False,
         fence: Fence | None = None,
         direct_write: bool = False,
         timeout: Seconds | None = None,
     ) -> int:
         """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
 
+        The prefix must end with `/` or `:`, unless `partial` is set. Then `customers/7` includes `customers/70`.
+
         Example:
             await cluster.delete_prefix("customers/7/", purge=True)
         """
-        return (await self._write(build_delete_prefix(prefix, purge), fence, direct_write, timeout)).count
+        return (await self._write(build_delete_prefix(prefix, purge, partial), fence, direct_write, timeout)).count
 
     async def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
         """Returns the newest version, or None if the key is absent or deleted.
@@ -605,7 +608,8 @@ class AsyncCluster:
             if missing := missing_erasure_error(error):
                 raise missing from None
             raise
-        return ErasedActor(erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
+        counts = (erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
+        return ErasedActor(*counts, found=erased.found or any(counts))
 
     async def broadcast(
         self,

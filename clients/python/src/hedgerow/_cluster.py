@@ -301,16 +301,19 @@ class Cluster:
         prefix: str,
         *,
         purge: bool = False,
+        partial: bool = False,
         fence: Fence | None = None,
         direct_write: bool = False,
         timeout: Seconds | None = None,
     ) -> int:
         """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
 
+        The prefix must end with `/` or `:`, unless `partial` is set. Then `customers/7` includes `customers/70`.
+
         Example:
             cluster.delete_prefix("customers/7/", purge=True)
         """
-        return self._write(build_delete_prefix(prefix, purge), fence, direct_write, timeout).count
+        return self._write(build_delete_prefix(prefix, purge, partial), fence, direct_write, timeout).count
 
     def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
         """Returns the newest version, or None if the key is absent or deleted.
@@ -662,6 +665,8 @@ class Cluster:
 
         It waits for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry
         of a call with an id, so stop its callers first. A handler that waits for its own key's erasure gets `conflict`.
+
+        The result's `found` is false if nothing is stored for the key, as after a typing mistake.
 
         It raises `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner
         is older than 0.9.0. After any other error the actor may be partly erased: call it again.

@@ -94,12 +94,12 @@ def build_delete(
     return Write(Service.delete, pb.DeleteRequest(key=key, if_version=if_version, id=_id_of(id)))
 
 
-def build_delete_prefix(prefix: str, purge: bool) -> Write[pb.DeleteResponse | pb.PurgeResponse]:
+def build_delete_prefix(prefix: str, purge: bool, partial: bool) -> Write[pb.DeleteResponse | pb.PurgeResponse]:
     check_text(prefix=prefix)
-    check_type(bool, purge=purge)
+    check_type(bool, purge=purge, partial=partial)
     if purge:
-        return Write(Service.purge, pb.PurgeRequest(prefix=prefix))
-    return Write(Service.delete, pb.DeleteRequest(prefix=prefix))
+        return Write(Service.purge, pb.PurgeRequest(prefix=prefix, partial=partial or None))
+    return Write(Service.delete, pb.DeleteRequest(prefix=prefix, partial=partial or None))
 
 
 @lru_cache(maxsize=1)

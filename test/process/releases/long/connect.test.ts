@@ -41,7 +41,7 @@ test("at a node of 104a0bd9 a client of connect has that node's calls, and the o
     () => cluster.put("k", "v", { ephemeral: true }),
     () => cluster.transaction({ delete: ["k"] }),
     () => cluster.delete("k"),
-    () => cluster.purge({ prefix: "k" }),
+    () => cluster.purge({ prefix: "k/" }),
     () => cluster.list(),
     () => cluster.watch({ prefix: "k" }).next(),
     () => cluster.mirror("k"),

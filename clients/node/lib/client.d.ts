@@ -84,9 +84,11 @@ interface UpdateResult<Value extends string | undefined = string | undefined> {
     /** False if the change returned undefined. */
     readonly changed: boolean;
 }
-/** Selects all keys that begin with `prefix`, which must not be empty. */
+/** Selects the keys to delete or purge: all that begin with `prefix`, which must end with `/` or `:`. */
 interface KeyPrefix {
     readonly prefix: string;
+    /** Allows a prefix with any ending. Then `customers/7` includes `customers/70`. */
+    readonly partial?: boolean | undefined;
 }
 /** `timeoutMs` applies to each page of 100 keys. */
 type PrefixDeleteOptions = Omit<TransactionOptions, "id">;
@@ -1693,6 +1695,11 @@ interface Actor<State extends object, Methods = ActorMethods$1<State>, AlarmName
 type Actors = readonly Actor<any>[];
 /** The rows that an erasure of an actor has found and purged. */
 interface ErasedActor {
+    /**
+     * False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry has
+     * the same result. Hedgerow always sets this field.
+     */
+    readonly found?: boolean;
     /** Whether the key had a state. The history of a deleted state is erased too. */
     readonly hadState: boolean;
     /** Number of erased alarms. */
@@ -2077,7 +2084,7 @@ interface ActorEraser {
      *
      * @example
      * await using client = connect("http://127.0.0.1:9090");
-     * const { hadState, alarms, ids } = await client.eraseActor("games/7");
+     * const { found } = await client.eraseActor("games/7"); // false after a typing mistake
      */
     eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
 }

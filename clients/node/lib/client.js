@@ -245,6 +245,121 @@ function kindOf(given) {
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
+// src/limits.ts
+var MAX_NAME_BYTES = 1024;
+var MAX_KEY_BYTES = 4096;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var MAX_QUEUED_MESSAGE_BYTES = 64 * 1024;
+var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+var MAX_PUBLISH_MESSAGES = 1000;
+var MAX_PUBLISH_BYTES = 1024 * 1024;
+var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+function checkKey(key, limits = COMMON_LIMITS) {
+  checkFilled("key", key, limits.keyBytes);
+}
+function checkBytes(what, bytes, maxBytes) {
+  if (bytes.length > maxBytes)
+    throw tooLargeError(what, bytes.length, maxBytes);
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw usageError(`${what} is empty: give one`);
+}
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
+}
+function checkText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, utf8Length(text), maxBytes);
+  if (!text.isWellFormed()) {
+    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLargeError(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+
+// src/runtime/text.ts
+function unquoted(text) {
+  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
+}
+function settingText(text) {
+  return unquoted(text.trim()).trim();
+}
+function shownUrl(text) {
+  const [, scheme = "", rest = ""] = /^(\s*[a-z][\w+.-]*:\/*)?(.*)$/is.exec(text) ?? [];
+  const user = rest.lastIndexOf("@");
+  const query = rest.search(/[?#=]/);
+  if (user !== -1 && (query !== -1 || rest.includes(",")))
+    return `${scheme}...`;
+  return scheme + (query === -1 ? rest.slice(user + 1) : rest.slice(0, query));
+}
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
+function ambiguousUnitProblem(text) {
+  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
+    return null;
+  return "M could mean minutes or months: write m for minutes, or d for days";
+}
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/api/keys.ts
+var NO_APPEND_ID = "-";
+
+// src/api/checks/keys.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
+  if (ms !== null && ambiguity === null)
+    return ms;
+  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+function partialPrefixProblem(prefix) {
+  if (prefix === "" || prefix.endsWith("/") || prefix.endsWith(":"))
+    return null;
+  const [given, other] = [prefix, `${prefix}0`].map((text) => JSON.stringify(text.slice(-200)));
+  return `the prefix ${given} does not end with / or :, so it also matches ${other}`;
+}
+function checkEntryId(id) {
+  checkText("id", id, MAX_ID_BYTES);
+  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+    throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
+  }
+}
+
 // src/api/checks/arguments.ts
 var isText = (given) => typeof given === "string";
 var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
@@ -308,6 +423,7 @@ var KINDS = {
   openMetrics: YES_NO,
   owner: TEXT,
   pageToken: TEXT,
+  partial: YES_NO,
   participantsOnly: YES_NO,
   prefix: TEXT,
   put: ["an array of { key, value }", isObjectArray],
@@ -405,8 +521,11 @@ function checkRemoval(method, target, options) {
   if (typeof target !== "object" || target === null) {
     checkArguments(method, { key: target }, options, DELETE);
   } else {
-    checkArguments(method, { prefix: target.prefix }, target, ["prefix"]);
+    checkArguments(method, { prefix: target.prefix }, target, ["prefix", "partial"]);
     checkArguments(method, {}, options, PREFIX_DELETE);
+    const problem = target.partial === true ? null : partialPrefixProblem(target.prefix);
+    if (problem !== null)
+      throw usageError(`${method}: ${problem}: add the separator, or set partial`);
   }
 }
 function checkWatch(target, options) {
@@ -928,47 +1047,6 @@ function describeIssue(issue, given) {
 }
 function fieldText(path) {
   return path.length === 0 ? "" : `, field ${quotePath(path)}`;
-}
-
-// src/limits.ts
-var MAX_NAME_BYTES = 1024;
-var MAX_KEY_BYTES = 4096;
-var MAX_VALUE_BYTES = 2 * 1024 * 1024;
-var MAX_ID_BYTES = 128;
-var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
-var MAX_QUEUED_MESSAGE_BYTES = 64 * 1024;
-var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
-var MAX_PUBLISH_MESSAGES = 1000;
-var MAX_PUBLISH_BYTES = 1024 * 1024;
-var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
-var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
-function checkName(name, what = "name") {
-  checkFilled(what, name, MAX_NAME_BYTES);
-}
-function checkKey(key, limits = COMMON_LIMITS) {
-  checkFilled("key", key, limits.keyBytes);
-}
-function checkBytes(what, bytes, maxBytes) {
-  if (bytes.length > maxBytes)
-    throw tooLargeError(what, bytes.length, maxBytes);
-}
-function checkFilled(what, text, maxBytes) {
-  checkText(what, text, maxBytes);
-  if (text === "")
-    throw usageError(`${what} is empty: give one`);
-}
-function exceeds(text, maxBytes) {
-  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
-}
-function checkText(what, text, maxBytes) {
-  if (exceeds(text, maxBytes))
-    throw tooLargeError(what, utf8Length(text), maxBytes);
-  if (!text.isWellFormed()) {
-    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
-  }
-}
-function tooLargeError(what, bytes, maxBytes) {
-  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
 
 // src/portable/actor-dispatch.ts
@@ -2657,74 +2735,6 @@ function attachOptionsOf(address, options = {}) {
 // src/client/cluster/client-keys.ts
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
-// src/runtime/text.ts
-function unquoted(text) {
-  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
-}
-function settingText(text) {
-  return unquoted(text.trim()).trim();
-}
-function shownUrl(text) {
-  const [, scheme = "", rest = ""] = /^(\s*[a-z][\w+.-]*:\/*)?(.*)$/is.exec(text) ?? [];
-  const user = rest.lastIndexOf("@");
-  const query = rest.search(/[?#=]/);
-  if (user !== -1 && (query !== -1 || rest.includes(",")))
-    return `${scheme}...`;
-  return scheme + (query === -1 ? rest.slice(user + 1) : rest.slice(0, query));
-}
-
-// src/runtime/duration.ts
-var UNIT_MS = {
-  ms: 1,
-  s: 1000,
-  m: 60000,
-  h: 3600000,
-  d: 86400000
-};
-var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
-var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
-function ambiguousUnitProblem(text) {
-  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
-    return null;
-  return "M could mean minutes or months: write m for minutes, or d for days";
-}
-function parseDuration(text) {
-  const typed = settingText(text).toLowerCase();
-  if (typed === "0")
-    return 0;
-  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
-    return null;
-  let ms = 0;
-  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
-    ms += Number(number) * (UNIT_MS[unit] ?? 0);
-  return Number.isFinite(ms) ? ms : null;
-}
-
-// src/api/keys.ts
-var NO_APPEND_ID = "-";
-
-// src/api/checks/keys.ts
-var TTL_MS = { min: 1000, max: 3650 * 86400000 };
-function parseTtl(ttl) {
-  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
-  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
-}
-function requireTtl(what, ttl) {
-  const ms = parseTtl(ttl);
-  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
-  if (ms !== null && ambiguity === null)
-    return ms;
-  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
-  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
-  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
-}
-function checkEntryId(id) {
-  checkText("id", id, MAX_ID_BYTES);
-  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
-    throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
-  }
-}
-
 // src/portable/renews-snapshot.ts
 var RENEWS_SNAPSHOT = /* @__PURE__ */ Symbol("renewsSnapshot");
 
@@ -2878,8 +2888,8 @@ class ClientKeys {
     const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
     return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
   }
-  async removePrefix(what, prefix, options = {}) {
-    const request = { prefix, ...writeFields(options) };
+  async removePrefix(what, { prefix, partial }, options = {}) {
+    const request = { prefix, partial, ...writeFields(options) };
     return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
   }
   async get(key, options = {}) {
@@ -4592,11 +4602,17 @@ function reasonOf(thrown) {
   return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
 }
 
+// src/portable/erased-actor.ts
+function erasedActorOf(response) {
+  const { hadState = false, alarms = 0, ids = 0, queuedCalls = 0 } = response;
+  const found = response.found === true || hadState || alarms + ids + queuedCalls > 0;
+  return { found, hadState, alarms, ids, ...queuedCalls > 0 && { queuedCalls } };
+}
+
 // src/client/cluster/actor-erasure.ts
 async function eraseActor(client, request, options) {
   try {
-    const { hadState, alarms, ids, queuedCalls } = await client.eraseActor(request, callOf(options));
-    return { hadState, alarms, ids, ...queuedCalls && { queuedCalls } };
+    return erasedActorOf(await client.eraseActor(request, callOf(options)));
   } catch (cause) {
     if (!isUnknownMethod(cause))
       throw cause;
@@ -13013,7 +13029,7 @@ class RemoteCluster {
   #removal(method) {
     const remove = (target, options) => this.call(() => {
       checkRemoval(method, target, options);
-      return typeof target === "string" ? this.parts.keys.remove(method, target, options) : this.parts.keys.removePrefix(method, target.prefix, options);
+      return typeof target === "string" ? this.parts.keys.remove(method, target, options) : this.parts.keys.removePrefix(method, target, options);
     });
     return remove;
   }

@@ -221,6 +221,92 @@ function kindOf(given) {
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
+// src/limits.ts
+var MAX_KEY_BYTES = 4096;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var MAX_QUEUED_MESSAGE_BYTES = 64 * 1024;
+var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
+var MAX_PUBLISH_BYTES = 1024 * 1024;
+var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+function checkKey(key, limits = COMMON_LIMITS) {
+  checkFilled("key", key, limits.keyBytes);
+}
+function checkBytes(what, bytes, maxBytes) {
+  if (bytes.length > maxBytes)
+    throw tooLargeError(what, bytes.length, maxBytes);
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw usageError(`${what} is empty: give one`);
+}
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && Buffer.byteLength(text) > maxBytes;
+}
+function checkText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, Buffer.byteLength(text), maxBytes);
+  if (!text.isWellFormed()) {
+    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLargeError(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+
+// src/runtime/text.ts
+function unquoted(text) {
+  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
+}
+function settingText(text) {
+  return unquoted(text.trim()).trim();
+}
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
+function ambiguousUnitProblem(text) {
+  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
+    return null;
+  return "M could mean minutes or months: write m for minutes, or d for days";
+}
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/api/checks/keys.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
+  if (ms !== null && ambiguity === null)
+    return ms;
+  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+
 // src/api/checks/arguments.ts
 var isText = (given) => typeof given === "string";
 var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
@@ -284,6 +370,7 @@ var KINDS = {
   openMetrics: YES_NO,
   owner: TEXT,
   pageToken: TEXT,
+  partial: YES_NO,
   participantsOnly: YES_NO,
   prefix: TEXT,
   put: ["an array of { key, value }", isObjectArray],
@@ -406,41 +493,6 @@ var stderrLogger = {
   warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
   error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
 };
-
-// src/limits.ts
-var MAX_KEY_BYTES = 4096;
-var MAX_VALUE_BYTES = 2 * 1024 * 1024;
-var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
-var MAX_QUEUED_MESSAGE_BYTES = 64 * 1024;
-var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
-var MAX_PUBLISH_BYTES = 1024 * 1024;
-var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
-var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
-function checkKey(key, limits = COMMON_LIMITS) {
-  checkFilled("key", key, limits.keyBytes);
-}
-function checkBytes(what, bytes, maxBytes) {
-  if (bytes.length > maxBytes)
-    throw tooLargeError(what, bytes.length, maxBytes);
-}
-function checkFilled(what, text, maxBytes) {
-  checkText(what, text, maxBytes);
-  if (text === "")
-    throw usageError(`${what} is empty: give one`);
-}
-function exceeds(text, maxBytes) {
-  return text.length > maxBytes || text.length * 3 > maxBytes && Buffer.byteLength(text) > maxBytes;
-}
-function checkText(what, text, maxBytes) {
-  if (exceeds(text, maxBytes))
-    throw tooLargeError(what, Buffer.byteLength(text), maxBytes);
-  if (!text.isWellFormed()) {
-    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
-  }
-}
-function tooLargeError(what, bytes, maxBytes) {
-  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
-}
 
 // src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
@@ -1543,57 +1595,6 @@ function decodeReply(reply, fail) {
   }
   checkIntegers(text, result, fail);
   return result;
-}
-
-// src/runtime/text.ts
-function unquoted(text) {
-  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
-}
-function settingText(text) {
-  return unquoted(text.trim()).trim();
-}
-
-// src/runtime/duration.ts
-var UNIT_MS = {
-  ms: 1,
-  s: 1000,
-  m: 60000,
-  h: 3600000,
-  d: 86400000
-};
-var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
-var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
-function ambiguousUnitProblem(text) {
-  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
-    return null;
-  return "M could mean minutes or months: write m for minutes, or d for days";
-}
-function parseDuration(text) {
-  const typed = settingText(text).toLowerCase();
-  if (typed === "0")
-    return 0;
-  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
-    return null;
-  let ms = 0;
-  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
-    ms += Number(number) * (UNIT_MS[unit] ?? 0);
-  return Number.isFinite(ms) ? ms : null;
-}
-
-// src/api/checks/keys.ts
-var TTL_MS = { min: 1000, max: 3650 * 86400000 };
-function parseTtl(ttl) {
-  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
-  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
-}
-function requireTtl(what, ttl) {
-  const ms = parseTtl(ttl);
-  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
-  if (ms !== null && ambiguity === null)
-    return ms;
-  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
-  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
-  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
 }
 
 // src/portable/call-id.ts

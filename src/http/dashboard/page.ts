@@ -177,6 +177,7 @@ const DIALOGS = `
     <p id="refused" class="reason bad" role="alert" hidden>The node does not know this token.</p>
     <label for="token">A client token: ro to look, rw to act</label>
     <input id="token" type="password" autocomplete="off" pattern="[ -~]+" required>
+    <p id="token-effect" class="note" hidden>Another token reloads the page, and drops unsaved edits.</p>
     <div class="tools">
       <button id="keep-token" type="button">Cancel</button>
       <button type="submit" class="primary">Open</button>

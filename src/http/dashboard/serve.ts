@@ -13,6 +13,7 @@ import * as claims from "./browser/claims.ts" with { type: "text" };
 import * as cluster from "./browser/cluster.ts" with { type: "text" };
 import * as dev from "./browser/dev.ts" with { type: "text" };
 import * as dom from "./browser/dom.ts" with { type: "text" };
+import * as editedValue from "./browser/edited-value.ts" with { type: "text" };
 import * as firstActors from "./browser/first-actors.ts" with { type: "text" };
 import * as handlerGaps from "./browser/handler-gaps.ts" with { type: "text" };
 import * as inbox from "./browser/inbox.ts" with { type: "text" };
@@ -63,6 +64,7 @@ const scripts = {
   cluster,
   dev,
   dom,
+  "edited-value": editedValue,
   "first-actors": firstActors,
   "handler-gaps": handlerGaps,
   inbox,

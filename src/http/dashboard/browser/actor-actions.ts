@@ -4,7 +4,7 @@ import { setAlarm } from "./alarm-actions.ts";
 import { AlarmForm } from "./alarm-form.ts";
 import { alarmList } from "./alarms.ts";
 import { CallError, changeActor, INVALID_ARGUMENT, reasonOf } from "./api.ts";
-import { type Child, counted, element } from "./dom.ts";
+import { type Child, counted, element, keyText } from "./dom.ts";
 import { duration } from "./time.ts";
 
 /** Extends the deletion of a key by its effects on an actor. */
@@ -46,7 +46,7 @@ export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor
       // After a refused alarm, the next click must not write the state again.
       if (!isReverted) await revert.perform();
       isReverted = true;
-      const reverted = `Reverted ${key}.`;
+      const reverted = `Reverted ${keyText(key)}.`;
       if (alarm === null) return reverted;
       try {
         return `${reverted} ${await setAlarm(key, alarm)}`;
@@ -59,6 +59,7 @@ export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor
 }
 
 export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
+  const name = keyText(key);
   const typed = element("input", {
     id: "erased-key",
     autocomplete: "off",
@@ -76,19 +77,23 @@ export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
     typed,
   ];
   return {
-    question: `Erase ${key} for good?`,
+    question: `Erase ${name} for good?`,
     details,
     verb: "Erase",
     isDestructive: true,
     async perform() {
-      if (typed.value.trim() !== key.trim()) {
+      if (typed.value !== key && typed.value.trim() !== name) {
         typed.focus();
-        throw new CallError(INVALID_ARGUMENT, `Nothing is erased: type ${key} to confirm.`);
+        throw new CallError(INVALID_ARGUMENT, `Nothing is erased: type ${name} to confirm.`);
       }
-      const advice = `${key} may be only partly erased: erase it again.`;
+      const advice = `${name} may be only partly erased: erase it again.`;
       const erased = await changeActor("EraseActor", { key }, advice);
-      const parts = [counted(erased.alarms ?? 0, "alarm"), counted(erased.ids ?? 0, "id")];
-      return `Erased ${key}, with ${parts.join(" and ")}.`;
+      const { found, hadState, alarms = 0, ids = 0, queuedCalls } = erased;
+      if (!(found || hadState || alarms || ids || queuedCalls)) {
+        const problem = `Nothing was erased, since nothing is stored for ${name}`;
+        throw new CallError(Number.NaN, `${problem}: check the key.`);
+      }
+      return `Erased ${name}, with ${counted(alarms, "alarm")} and ${counted(ids, "id")}.`;
     },
   };
 }

@@ -2,14 +2,14 @@ import type { PageAction } from "./actions.ts";
 import { AlarmForm, type TypedAlarm } from "./alarm-form.ts";
 import { alarmError, alarmList, alarmTitle } from "./alarms.ts";
 import { type AlarmJson, CallError, CONFLICT, changeActor, hasCode, reasonOf } from "./api.ts";
-import { counted, element } from "./dom.ts";
+import { counted, element, keyText } from "./dom.ts";
 import { fullTime } from "./time.ts";
 
 // Changes of one alarm of exactly one key. The key's owner makes each change after its running handler.
 
 export function retryAlarmAction(alarm: AlarmJson): PageAction {
   const { key, name } = alarm;
-  const title = `${alarmTitle(name)} of ${key}`;
+  const title = `${alarmTitle(name)} of ${keyText(key)}`;
   const effect =
     "The alarm fires at once, and a failed one gets new attempts. Repair the cause first.";
   return {
@@ -32,7 +32,7 @@ export function setAlarmAction(
 ): PageAction {
   const form = new AlarmForm(key, present, moved);
   return {
-    question: `Set ${moved ? `the time of ${alarmTitle(moved.name)}` : "an alarm"} of ${key}?`,
+    question: `Set ${moved ? `the time of ${alarmTitle(moved.name)}` : "an alarm"} of ${keyText(key)}?`,
     details: [form.element],
     verb: "Set alarm",
     perform: async () => await setAlarm(key, await form.read()),
@@ -41,7 +41,7 @@ export function setAlarmAction(
 
 /** Resolves to the notice for the user. Throws a `CallError`, also if the alarm has fired meanwhile. */
 export async function setAlarm(key: string, { name, time }: TypedAlarm): Promise<string> {
-  const title = `${alarmTitle(name)} of ${key}`;
+  const title = `${alarmTitle(name)} of ${keyText(key)}`;
   const { changed, fired, previous } = await changeAlarm({
     key,
     name,
@@ -54,7 +54,7 @@ export async function setAlarm(key: string, { name, time }: TypedAlarm): Promise
 
 export function cancelAlarmAction(alarm: AlarmJson): PageAction {
   const { key, name } = alarm;
-  const title = `${alarmTitle(name)} of ${key}`;
+  const title = `${alarmTitle(name)} of ${keyText(key)}`;
   const effect = "The alarm does not fire, so its handler sets no next one. The state stays.";
   return {
     question: `Cancel ${title}?`,

@@ -9,7 +9,7 @@ import {
   reasonOf,
 } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
-import { byId, counted, element, facts, keyed, multiline, show, showText } from "./dom.ts";
+import { byId, counted, element, facts, keyed, keyText, multiline, show, showText } from "./dom.ts";
 import { firstActors, readFirstActors } from "./first-actors.ts";
 import { Poller } from "./poller.ts";
 import { currentView, link } from "./route.ts";
@@ -233,7 +233,12 @@ function listNote(shown: number, troubled: number | null): string {
 
 function alarmItem(alarm: AlarmJson): HTMLLIElement {
   const { key, name } = alarm;
-  const title = element("div", { class: "title" }, link("keys", { key }, key), alarmLabel(alarm));
+  const title = element(
+    "div",
+    { class: "title" },
+    link("keys", { key }, keyText(key)),
+    alarmLabel(alarm),
+  );
   return keyed(
     name ? JSON.stringify([key, name]) : key,
     element("li", {}, title, alarmError(alarm)),

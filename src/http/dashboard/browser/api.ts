@@ -126,6 +126,9 @@ export function reasonOf(error: unknown): string {
   throw error;
 }
 
+/** Whether any call has succeeded, so the page may show its result. */
+let hasRead = false;
+
 /** Calls a method of the client API. If the node requires a token, asks the user for one. */
 export async function call<M extends keyof Methods>(
   method: M,
@@ -141,6 +144,7 @@ export async function call<M extends keyof Methods>(
       body: frame(request),
     });
     const { message, code, problem } = readReply(reply);
+    hasRead ||= code === 0;
     if (code === 0) return message as Methods[M];
     if (code !== UNAUTHENTICATED) throw new CallError(code, problem);
     // Another call may have asked the user meanwhile.
@@ -239,13 +243,29 @@ function isGrpcWeb(headers: Headers): boolean {
 }
 
 let asked: Promise<void> | null = null;
+let isForgetting = false;
 
-/** Resolves when the dialog has closed. The user can dismiss the dialog only for a `change`. */
+/** Reloads the page, which is the one sure way to forget all that a token has read and may do. */
+export function forgetPage(): void {
+  isForgetting = true;
+  location.reload();
+}
+
+/** Whether `forgetPage` has been called. Unsaved edits must not hold up that reload. */
+export function isPageForgotten(): boolean {
+  return isForgetting;
+}
+
+/**
+ * Resolves when the dialog has closed, and never if one token replaces another. The user can dismiss the dialog only for
+ * a `change`.
+ */
 export function askForToken(reason: "missing" | "refused" | "change"): Promise<void> {
   asked ??= new Promise((resolve) => {
     const dialog = byId<HTMLDialogElement>("access");
     const input = byId<HTMLInputElement>("token");
     byId("refused").hidden = reason !== "refused";
+    byId("token-effect").hidden = !hasRead;
     byId("keep-token").hidden = reason !== "change";
     byId("keep-token").onclick = () => dialog.close();
     input.value = "";
@@ -258,8 +278,11 @@ export function askForToken(reason: "missing" | "refused" | "change"): Promise<v
     };
     byId("access-form").onsubmit = (event) => {
       event.preventDefault();
-      sessionStorage.setItem(TOKEN, input.value.trim().replace(/^(rw|ro)\s+/, ""));
-      dialog.close();
+      const token = input.value.trim().replace(/^(rw|ro)\s+/, "");
+      const isReplaced = hasRead && token !== sessionStorage.getItem(TOKEN);
+      sessionStorage.setItem(TOKEN, token);
+      if (isReplaced) forgetPage();
+      else dialog.close();
     };
     dialog.showModal();
   });

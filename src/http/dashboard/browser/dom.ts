@@ -5,13 +5,20 @@ const TEXT_ATTRIBUTES: ReadonlySet<string> = new Set(["title", "aria-label"]);
 /** The characters that `observe/format.ts` escapes for terminals. The page can load only modules of this folder. */
 const CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\t": "\\t", "\r": "\\r" };
+const OUTER_SPACE = /(?<=^|[/:])\s+|(?<!\s)\s+(?=[/:]|$)/g;
 
 /** Replaces control and invisible characters by escapes. */
 export function oneLine(text: string): string {
-  return text.replace(
-    CONTROL,
-    (found) => SHORT_ESCAPES[found] ?? `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return text.replace(CONTROL, escapeCharacter);
+}
+
+/** Like `oneLine`, but also escapes the white space at a key's ends and beside its separators. */
+export function keyText(key: string): string {
+  return oneLine(key.replace(OUTER_SPACE, (space) => space.replace(/\s/g, escapeCharacter)));
+}
+
+function escapeCharacter(found: string): string {
+  return SHORT_ESCAPES[found] ?? `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { call, reasonOf } from "./api.ts";
-import { type Child, element } from "./dom.ts";
+import { type Child, element, keyText } from "./dom.ts";
 import { link } from "./route.ts";
 
 /** Actors that the view names for one prefix. The tree of keys lists the others. */
@@ -25,6 +25,8 @@ export async function readFirstActors(prefixes: readonly string[]): Promise<void
 export function firstActors(prefix: string): Child {
   const keys = firstKeys.get(prefix) ?? [];
   if (typeof keys === "string") return element("p", { class: "reason bad" }, keys);
-  const links = keys.map((key) => link("keys", { prefix, key }, key.slice(prefix.length) || key));
+  const links = keys.map((key) =>
+    link("keys", { prefix, key }, keyText(key.slice(prefix.length) || key)),
+  );
   return element("p", { class: "actors" }, ...links, link("keys", { prefix }, "All actors…"));
 }

@@ -1,6 +1,6 @@
 import { call, type QueuedCountsJson, reasonOf } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
-import { byId, type Child, counted, element, facts, show } from "./dom.ts";
+import { byId, type Child, counted, element, facts, keyText, show } from "./dom.ts";
 import { Poller } from "./poller.ts";
 import { callItem, callLabel, MAX_LISTED, phaseLabel } from "./queued-calls.ts";
 import { currentView, link } from "./route.ts";
@@ -39,7 +39,7 @@ async function readTroubled(): Promise<Child[]> {
   const { calls = [], next } = await call("ListQueuedCalls", { troubled: true, limit: MAX_LISTED });
   if (calls.length === 0) return [];
   const items = calls.map((queued) =>
-    callItem(queued, link("keys", { key: queued.key }, queued.key), callLabel(queued)),
+    callItem(queued, link("keys", { key: queued.key }, keyText(queued.key)), callLabel(queued)),
   );
   return [
     element("h3", {}, "Calls with an error"),
@@ -67,7 +67,12 @@ function countFacts(counts: QueuedCountsJson): Child[] {
       Stopped: number(stopped),
       Rejected: number(rejected),
       Oldest: key
-        ? element("span", {}, `${duration(oldestSeconds)} for `, link("keys", { key }, key))
+        ? element(
+            "span",
+            {},
+            `${duration(oldestSeconds)} for `,
+            link("keys", { key }, keyText(key)),
+          )
         : null,
     }),
   ];

@@ -1,8 +1,13 @@
 import type { PageAction } from "./actions.ts";
-import { call, type EntryJson } from "./api.ts";
-import { element } from "./dom.ts";
+import { CallError, call, type EntryJson, INVALID_ARGUMENT } from "./api.ts";
+import { element, keyText } from "./dom.ts";
 import { clockTime, duration } from "./time.ts";
 import { differenceBlock, isJson } from "./values.ts";
+
+const MIN_TTL_SECONDS = 1;
+
+/** The page holds no lock, so its write would make the key permanent. */
+export const EPHEMERAL_NOTE = "Only the program that holds an ephemeral key can change its value.";
 
 /** A key as the user saw it. Each write is conditional on this version. */
 export interface SeenKey {
@@ -11,40 +16,49 @@ export interface SeenKey {
   readonly entry: EntryJson | null;
 }
 
-/** The new version gets the ttl of `model`, by default that of the key's current version. */
-export function saveAction(seen: SeenKey, value: string, model = seen.entry): PageAction {
+/** An existing key keeps its time of expiry. `newTtl` is the ttl for a key that is absent or deleted. */
+export function saveAction(seen: SeenKey, value: string, newTtl?: string): PageAction {
   const { key, entry } = seen;
   return {
-    question: `Save ${key}?`,
+    question: `Save ${keyText(key)}?`,
     details: [
       differenceBlock(entry === null ? null : (entry.value ?? ""), value),
-      ...warningsOf(model, value).map((text) => element("p", { class: "reason warn" }, text)),
+      ...warningsOf(entry, value, newTtl).map((text) =>
+        element("p", { class: "reason warn" }, text),
+      ),
     ],
     verb: "Save",
     async perform() {
+      if (entry?.ephemeral) throw new CallError(INVALID_ARGUMENT, `Not saved. ${EPHEMERAL_NOTE}`);
       const version = versionOf(seen);
+      const ttl = entry === null ? newTtl : await readRemainingTtl(entry);
       // Put also works on tables of the first format, but has no ttl.
-      if (model?.ttl === undefined) await call("Put", { key, value, ifVersion: version });
-      else {
-        const puts = [{ key, value, ttl: model.ttl }];
-        await call("Transact", { conditions: [{ key, version }], puts });
-      }
-      return `Saved ${key}.`;
+      if (ttl === undefined) await call("Put", { key, value, ifVersion: version });
+      else await call("Transact", { conditions: [{ key, version }], puts: [{ key, value, ttl }] });
+      return `Saved ${keyText(key)}.`;
     },
   };
 }
 
 /** Writes an earlier value as a new version. A deleted key also gets the earlier ttl. */
 export function revertAction(seen: SeenKey, earlier: EntryJson): PageAction {
-  const { value = "", timestamp = "" } = earlier;
-  const question = `Revert ${seen.key} to its value of ${clockTime(Date.parse(timestamp))}?`;
-  return { ...saveAction(seen, value, seen.entry ?? earlier), question, verb: "Revert" };
+  const { value = "", timestamp = "", ttl } = earlier;
+  const question = `Revert ${keyText(seen.key)} to its value of ${clockTime(Date.parse(timestamp))}?`;
+  return { ...saveAction(seen, value, ttl), question, verb: "Revert" };
+}
+
+/** The rest of the entry's ttl by the database's clock, since the browser's may be wrong. Undefined without a ttl. */
+async function readRemainingTtl({ ttl, timestamp = "" }: EntryJson): Promise<string | undefined> {
+  if (ttl === undefined) return undefined;
+  const { logTime = timestamp } = await call("Status", { askLogTime: true });
+  const ageSeconds = Math.max(0, Date.parse(logTime) - Date.parse(timestamp)) / 1e3;
+  return `${Math.max(MIN_TTL_SECONDS, Number.parseFloat(ttl) - ageSeconds).toFixed(3)}s`;
 }
 
 export function deleteAction(seen: SeenKey): PageAction {
   const { key } = seen;
   return {
-    question: `Delete ${key}?`,
+    question: `Delete ${keyText(key)}?`,
     details: [
       element(
         "p",
@@ -56,7 +70,7 @@ export function deleteAction(seen: SeenKey): PageAction {
     isDestructive: true,
     async perform() {
       await call("Delete", { key, ifVersion: versionOf(seen) });
-      return `Deleted ${key}.`;
+      return `Deleted ${keyText(key)}.`;
     },
   };
 }
@@ -65,12 +79,9 @@ function versionOf({ entry }: SeenKey): string {
   return entry === null ? "" : entry.version || entry.id;
 }
 
-function warningsOf(entry: EntryJson | null, value: string): string[] {
-  const { value: before = "", ttl, ephemeral } = entry ?? {};
-  const warnings: string[] = [];
-  if (isJson(before) && !isJson(value))
-    warnings.push("The value was JSON, and the new one is not.");
-  if (ttl) warnings.push(`The time to live of ${duration(Number.parseFloat(ttl))} starts again.`);
-  if (ephemeral) warnings.push("The key no longer ends with its lock or node.");
-  return warnings;
+function warningsOf(entry: EntryJson | null, value: string, newTtl?: string): string[] {
+  if (entry === null)
+    return newTtl ? [`The key expires again after ${duration(Number.parseFloat(newTtl))}.`] : [];
+  const losesJson = isJson(entry.value ?? "") && !isJson(value);
+  return losesJson ? ["The value was JSON, and the new one is not."] : [];
 }

@@ -7,11 +7,19 @@ import {
   call,
   type EntryJson,
   hasCode,
+  isPageForgotten,
   NOT_SUPPORTED,
   reasonOf,
 } from "./api.ts";
-import { button, byId, counted, element, facts, keyed, show, showText } from "./dom.ts";
-import { deleteAction, revertAction, type SeenKey, saveAction } from "./key-actions.ts";
+import { button, byId, counted, element, facts, keyed, keyText, show, showText } from "./dom.ts";
+import { editedState, revertedState, withLineEnds } from "./edited-value.ts";
+import {
+  deleteAction,
+  EPHEMERAL_NOTE,
+  revertAction,
+  type SeenKey,
+  saveAction,
+} from "./key-actions.ts";
 import { reloadKeyTree } from "./key-tree.ts";
 import { Poller } from "./poller.ts";
 import { callSection, readKeyCalls, type SeenCalls } from "./queued-calls.ts";
@@ -33,6 +41,8 @@ interface Versions {
 
 interface Draft {
   text: string;
+  /** The value with which the edit began. A state keeps that value's version, even if a step has migrated it since. */
+  readonly original: string;
   /** The version that the text replaces. */
   base: SeenKey;
   /** After a conflict: the other writer's change. */
@@ -164,7 +174,7 @@ function breadcrumbs(key: string) {
   const parts = key.split(/(?<=\/)/);
   return parts.map((part, i) => {
     const prefix = parts.slice(0, i + 1).join("");
-    return i === parts.length - 1 ? part : link("keys", { prefix }, part);
+    return i === parts.length - 1 ? keyText(part) : link("keys", { prefix }, keyText(part));
   });
 }
 
@@ -182,14 +192,17 @@ function factsOf({ timestamp = "", ttl, ephemeral, value = "" }: EntryJson): HTM
 function buttonsOf(seen: SeenKey) {
   const { key, entry } = seen;
   const shown = actor;
-  const remove = actionButton("Delete", `Delete ${key}`, () =>
+  const remove = actionButton("Delete", `Delete ${keyText(key)}`, () =>
     reloading(shown ? deleteActorAction(deleteAction(seen), shown) : deleteAction(seen)),
   );
   // A deleted actor still has its history and the ids of its calls.
   const erase = shown
-    ? actionButton("Erase", `Erase ${key}`, () => reloading(eraseActorAction(shown)))
+    ? actionButton("Erase", `Erase ${keyText(key)}`, () => reloading(eraseActorAction(shown)))
     : null;
-  return [button(entry ? "Edit" : "Create", () => startDraft(seen)), entry && remove, erase];
+  const edit = entry?.ephemeral
+    ? element("small", {}, EPHEMERAL_NOTE)
+    : button(entry ? "Edit" : "Create", () => startDraft(seen));
+  return [edit, entry && remove, erase];
 }
 
 function versionItems(shown: Versions, hasActions: boolean): HTMLLIElement[] {
@@ -205,10 +218,11 @@ function versionItems(shown: Versions, hasActions: boolean): HTMLLIElement[] {
       hourCycle: "h23",
     });
     const revert = actionButton("Revert to this", `Revert to this version of ${time}`, () => {
-      const action = revertAction(seen, entry);
-      return reloading(actor ? revertActorAction(action, actor) : action);
+      if (!actor) return reloading(revertAction(seen, entry));
+      const state = revertedState(value, seen.entry?.value ?? "");
+      return reloading(revertActorAction(revertAction(seen, { ...entry, value: state }), actor));
     });
-    const offer = deleted || !hasActions ? null : revert;
+    const offer = deleted || !hasActions || (seen.entry ?? entry).ephemeral ? null : revert;
     const item = element(
       "li",
       {},
@@ -252,9 +266,9 @@ function reloading(action: PageAction): PageAction {
 }
 
 function startDraft(base: SeenKey): void {
-  const text = base.entry?.value ?? "";
-  drafts.set(base.key, { text, base, conflict: null });
-  byId<HTMLTextAreaElement>("draft").value = text;
+  const original = base.entry?.value ?? "";
+  input.value = original;
+  drafts.set(base.key, { text: input.value, original, base, conflict: null });
   draw();
   byId("draft").focus();
 }
@@ -266,8 +280,8 @@ function endDraft(key: string): void {
 
 function saveDraft(draft: Draft): void {
   const { key, entry } = draft.base;
-  // A textarea turns all line ends into \n.
-  const text = entry?.value?.includes("\r\n") ? draft.text.replace(/\r?\n/g, "\r\n") : draft.text;
+  const stored = entry?.value ?? "";
+  const text = actor ? editedState(draft.text, draft.original) : withLineEnds(draft.text, stored);
   const action = reloading(saveAction(draft.base, text));
   const perform = async () => {
     try {
@@ -317,5 +331,5 @@ byId("more-versions").onclick = () => {
   readVersions(selected).then(draw, (error) => showText("key-error", reasonOf(error)));
 };
 addEventListener("beforeunload", (event) => {
-  if (drafts.size > 0) event.preventDefault();
+  if (drafts.size > 0 && !isPageForgotten()) event.preventDefault();
 });

@@ -1,5 +1,5 @@
 import { call, reasonOf } from "./api.ts";
-import { button, byId, element, keyed, show } from "./dom.ts";
+import { button, byId, element, keyed, keyText, show } from "./dom.ts";
 import { KeyLevel, type TreeRow } from "./key-level.ts";
 import { hrefOf, link, parameter } from "./route.ts";
 import { relativeTime, sleep } from "./time.ts";
@@ -96,7 +96,7 @@ function rowItem({ path, newest }: TreeRow, name: string): HTMLLIElement {
   if (newest !== null) {
     const changed = element("small", {}, relativeTime(Date.parse(newest)));
     const selection = { prefix: top ?? "", key: path };
-    const item = link("keys", selection, element("span", {}, name || path), changed);
+    const item = link("keys", selection, element("span", {}, keyText(name || path)), changed);
     if (path === selected) item.ariaCurrent = "true";
     return element("li", {}, item);
   }
@@ -107,6 +107,6 @@ function rowItem({ path, newest }: TreeRow, name: string): HTMLLIElement {
     branches.delete(path);
     draw();
   };
-  const folder = button(name, toggle, { class: "folder", "aria-expanded": `${isOpen}` });
+  const folder = button(keyText(name), toggle, { class: "folder", "aria-expanded": `${isOpen}` });
   return element("li", {}, folder, isOpen ? element("ul", {}, ...branchItems(path)) : null);
 }

@@ -1,6 +1,6 @@
 import { actionButton, type PageAction } from "./actions.ts";
 import { call, changeActor, hasCode, NOT_SUPPORTED, type QueuedCallJson, reasonOf } from "./api.ts";
-import { type Child, counted, element, keyed, multiline } from "./dom.ts";
+import { type Child, counted, element, keyed, keyText, multiline } from "./dom.ts";
 import { fullTime } from "./time.ts";
 
 /** Calls that a view lists. The command line lists all. */
@@ -46,7 +46,9 @@ export function callSection(
     const discard = offer("Discard", title, () => discardAction(key, queued));
     return callItem(queued, callLabel(queued), element("span", { class: "tools" }, retry, discard));
   });
-  const discardAll = offer("Discard all", `calls of ${key}`, () => discardAction(key, null));
+  const discardAll = offer("Discard all", `calls of ${keyText(key)}`, () =>
+    discardAction(key, null),
+  );
   return [
     element("div", { class: "title" }, element("h3", {}, "Queued calls"), discardAll),
     element("ul", { class: "alarms" }, ...items),
@@ -98,13 +100,13 @@ function retryAction(queued: QueuedCallJson): PageAction {
       ? "The call gets a new id, and runs after the actor's waiting calls."
       : "The call runs at once, with new attempts.";
   return {
-    question: `Retry this call of ${key}?`,
+    question: `Retry this call of ${keyText(key)}?`,
     details: [element("p", {}, `${effect} Repair the cause first.`), callDetails(queued)],
     verb: "Retry",
     async perform() {
       const { retried } = await changeActor("RetryQueuedCalls", { key, id }, UNKNOWN_OUTCOME);
       return retried
-        ? `Retrying the call of ${key}.`
+        ? `Retrying the call of ${keyText(key)}.`
         : "Nothing was retried: the call no longer awaits a retry.";
     },
   };
@@ -116,7 +118,7 @@ function discardAction(key: string, queued: QueuedCallJson | null): PageAction {
     "A discarded call never runs, although the service has committed its own rows. This cannot be undone.";
   const unseen = "This includes the calls that this page does not show.";
   return {
-    question: `Discard ${queued ? "this call" : "all calls"} of ${key}?`,
+    question: `Discard ${queued ? "this call" : "all calls"} of ${keyText(key)}?`,
     details: [
       element("p", {}, effect),
       queued ? callDetails(queued) : element("p", { class: "reason warn" }, unseen),
@@ -127,7 +129,7 @@ function discardAction(key: string, queued: QueuedCallJson | null): PageAction {
       const request = queued ? { key, id: queued.id } : { key, all: true };
       const { discarded } = await changeActor("DiscardQueuedCalls", request, UNKNOWN_OUTCOME);
       return discarded
-        ? `Discarded ${counted(discarded, "call")} of ${key}.`
+        ? `Discarded ${counted(discarded, "call")} of ${keyText(key)}.`
         : "Nothing was discarded: the call may have taken effect meanwhile.";
     },
   };

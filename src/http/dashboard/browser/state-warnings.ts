@@ -4,11 +4,14 @@ import type { EntryJson } from "./api.ts";
 import { lastFailedCall } from "./processes.ts";
 import { isJson } from "./values.ts";
 
-const VERSION_FIELD = "__hedgerow_version";
+export const VERSION_FIELD = "__hedgerow_version";
 
 /** The warnings for the stored state of `key`. `previous` is the version that it has replaced. */
 export function storedStateWarnings(key: string, state: EntryJson, previous?: EntryJson): string[] {
-  const warnings = stateWarnings(state.value ?? "", previous?.value);
+  const warnings =
+    fieldsOf(state.value ?? "") === null
+      ? ["The state is not a JSON object, so the actor's calls and alarms fail."]
+      : stateWarnings(state.value ?? "", previous?.value);
   const failure = lastFailedCall(key);
   if (failure !== null && failure.time > Date.parse(state.timestamp ?? ""))
     warnings.push(`A call has failed with this state: ${failure.error}`);
@@ -18,10 +21,9 @@ export function storedStateWarnings(key: string, state: EntryJson, previous?: En
 /** The warnings for a state that replaces `previous`. */
 export function stateWarnings(state: string, previous = ""): string[] {
   const [fields, before] = [fieldsOf(state), fieldsOf(previous)];
-  if (fields === null)
-    return ["The state is not a JSON object, so the actor's calls and alarms fail."];
+  if (fields === null || before === null) return [];
   // A migration may change any field.
-  if (before === null || before[VERSION_FIELD] !== fields[VERSION_FIELD]) return [];
+  if (before[VERSION_FIELD] !== fields[VERSION_FIELD]) return [];
   return Object.entries(fields).flatMap(([name, value]) => {
     const [kind, earlier] = [kindOf(value), kindOf(before[name])];
     if (kind === null || earlier === null || kind === earlier) return [];
@@ -31,7 +33,7 @@ export function stateWarnings(state: string, previous = ""): string[] {
 }
 
 /** null if the text is no JSON object. */
-function fieldsOf(text: string): Readonly<Record<string, unknown>> | null {
+export function fieldsOf(text: string): Readonly<Record<string, unknown>> | null {
   return isJson(text) && text.trimStart().startsWith("{") ? JSON.parse(text) : null;
 }
 

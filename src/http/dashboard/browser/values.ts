@@ -47,6 +47,11 @@ export function formatValue(value: string): string {
   return parts.join("");
 }
 
+/** Removes the spacing of JSON. Returns other text as it is. */
+export function compactJson(value: string): string {
+  return isJson(value) ? (value.match(JSON_TOKEN) ?? []).join("") : value;
+}
+
 export function valueBlock(value: string): HTMLElement {
   if (value === "") return element("p", { class: "note" }, "The value is empty.");
   const text = formatValue(value);

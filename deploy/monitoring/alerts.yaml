@@ -220,6 +220,14 @@ groups:
           summary: A task of the {{ $labels.kind }} in {{ $labels.job }} keeps failing.
           description: A function of whileLeader, whileOwner or whileLocked throws. The service's log has the error, in the lines "task failed".
           runbook: docs/operate/runbook.md#a-job-failed
+      - alert: HedgerowRestoreHold
+        expr: max by (namespace, job) (hedgerow_restore_hold) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: No alarm, queued call or cron job of {{ $labels.job }} runs, since its database is a restored backup or a copy.
+          description: 'Cancel the work that must not run again, and then run "hedgerow restore release".'
+          runbook: docs/operate/runbook.md#restore-a-backup
       # The ranges of 3 minutes bridge a change of the leader, which counts all alarms.
       - alert: HedgerowAlarmsFailed
         expr: |

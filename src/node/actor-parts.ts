@@ -2,7 +2,7 @@ import type { MemberInfo } from "../api/index.ts";
 import type { StepRunner } from "../api/step-runner.ts";
 import type { Log } from "../keys/log.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
-import type { Family } from "../observe/families.ts";
+import { type Family, metrics } from "../observe/families.ts";
 import type { TraceCall } from "../observe/trace-context.ts";
 import type { Owners } from "../owners/owners.ts";
 import { ActorAdmin } from "../states/admin/actor-admin.ts";
@@ -13,6 +13,7 @@ import { NodeInbox } from "../states/inbox/node-inbox.ts";
 import { KeySteps } from "../states/key-steps.ts";
 import { StepMetrics } from "../states/step-metrics.ts";
 import type { Store } from "../store/ports.ts";
+import type { RestoreHold } from "../store/restore-hold.ts";
 import type { NodeAccess, PartContext } from "./node-part.ts";
 
 /** The parts that run the steps, alarms and queued calls of actors, and serve the operators' commands for them. */
@@ -46,10 +47,10 @@ interface ActorPartsOptions extends PartContext {
 export function createActorParts(options: ActorPartsOptions): ActorParts {
   const { access, groups, add, store, log, owners, runner, members, traceCall } = options;
   const releaseOf = (member: string) => groups.releaseOf(member);
-  const metrics = new StepMetrics();
+  const stepMetrics = new StepMetrics();
   const shared = { ...access, log, inbox: store?.inbox };
   const keySteps =
-    owners && new KeySteps({ ...shared, owners, runner, members, metrics, traceCall });
+    owners && new KeySteps({ ...shared, owners, runner, members, metrics: stepMetrics, traceCall });
 
   let actors: ActorAdmin | null = null;
   let alarms: Alarms | null = null;
@@ -67,11 +68,18 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     alarms,
     ...inboxParts,
     metrics: () => [
-      ...metrics.families(),
+      ...stepMetrics.families(),
       ...(alarms?.metrics() ?? []),
       ...inboxMetrics.families(),
+      ...restoreHoldMetrics(access.restoreHold),
     ],
   };
+}
+
+function restoreHoldMetrics({ isHeld }: RestoreHold): Family[] {
+  return metrics`
+    gauge hedgerow_restore_hold ${Number(isHeld)}
+      1 while alarms, queued calls and cron jobs are held, since the database is a restored backup or a copy.`;
 }
 
 function createInboxParts(

@@ -2,6 +2,7 @@ import type { LeaderAccess } from "../leader/call-leader.ts";
 import type { Gossip } from "../members/gossip.ts";
 import type { MemberGroups } from "../members/member-groups.ts";
 import type { PeerRoute, StreamRoute } from "../rpc/port.ts";
+import type { RestoreHold } from "../store/restore-hold.ts";
 import type { NodeConfig } from "./config.ts";
 
 /** The routes that Core collects from a part, and the events that it passes on in the order of the parts' creation. */
@@ -21,6 +22,7 @@ export interface NodePart {
 export interface NodeAccess extends Omit<LeaderAccess, "leadership"> {
   readonly members: MemberGroups["all"];
   readonly protections: boolean;
+  readonly restoreHold: RestoreHold;
   readonly leaderTimeoutMs: number;
 }
 

@@ -33,6 +33,7 @@ import {
   wallMs,
 } from "./schedule-worker.ts";
 import { CronTimetable } from "./cron-timetable.ts";
+import { restoreHoldError } from "../store/restore-hold.ts";
 
 /**
  * Default timeout of an operator's call in milliseconds. It is long enough to wait until a crashed process's lock has
@@ -240,6 +241,7 @@ export class ScheduleAdmin {
 
   async #runByHand(name: string, operation: Operation, rule: RequestRule): Promise<RunInfo> {
     const { what } = operation;
+    if (this.options.restoreHold.isHeld) throw restoreHoldError(`${what} cannot run`);
     await this.#awaitState(name, operation);
     const requestedAt = await this.#request(name, operation, rule);
     let run: StoredRun | undefined;

@@ -9,6 +9,7 @@ import { onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
+import type { RestoreHold } from "../store/restore-hold.ts";
 import { AbsenceFollower } from "./absence-follower.ts";
 import { withdrawRun } from "./end-run.ts";
 import { RunFollower } from "./run-follower.ts";
@@ -71,6 +72,7 @@ export interface ScheduleParts {
   /** Limits the schedules that are read and started at once. */
   readonly polls: CallLimiter;
   readonly peers: SchedulePeers;
+  readonly restoreHold: RestoreHold;
 }
 
 /** An attempt that is recorded as running, with the schedule's lock. */
@@ -154,6 +156,8 @@ export class ScheduleWorker {
    * Whether this node is the first to try the next run. Its poll then takes the lock without reading the rows first.
    */
   #expectsRun = false;
+  /** Whether the last poll found a due attempt that the `RestoreHold` keeps from starting. */
+  #awaitsRelease = false;
   /** Polls in a row that failed or found the lock held. */
   #failedPolls = 0;
   /** Whether the key `schedule/NAME`, which nodes of 0.1.0 need, had a user's own value at the last read. */
@@ -180,10 +184,11 @@ export class ScheduleWorker {
 
   /**
    * False from `declare` until a poll has compared the stored schedule with this worker's expression and zone. It stays
-   * false while that expression is refused.
+   * false while that expression is refused. A held worker stores its expression after the release, so its client need
+   * not keep a call open to declare it.
    */
   get isDeclared(): boolean {
-    return !this.#isNew;
+    return !this.#isNew || (this.#awaitsRelease && !this.mayBeRefused);
   }
 
   /** Whether the worker reads the rows now, or is about to. */
@@ -208,6 +213,7 @@ export class ScheduleWorker {
   /** Reads the rows again at once. */
   wake(): void {
     this.#wakes++;
+    this.#awaitsRelease = false;
     this.#expectsRun = false;
     this.#pollAt = 0;
     this.#follower.reset();
@@ -229,6 +235,7 @@ export class ScheduleWorker {
     if (isRegainable(this.#follower.run, caller.acquisition)) this.wake();
     while (!signal.aborted) {
       if (this.refusal !== null && this.#currentRefusal() === null) this.#endRefusal();
+      if (this.#awaitsRelease && !this.parts.restoreHold.isHeld) this.wake();
       if (this.#absence.dueInMs <= 0 && (await this.#absence.check(signal))) this.wake();
       const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
       if (hasJumped || this.#now() >= this.#pollAt) {
@@ -237,7 +244,8 @@ export class ScheduleWorker {
       }
       const leftMs = until - clock.now();
       if (leftMs <= 0) break;
-      const checkMs = this.refusal === null ? CHECK_EVERY_MS : REFUSAL_CHECK_MS;
+      const isBlocked = this.refusal !== null || this.#awaitsRelease;
+      const checkMs = isBlocked ? REFUSAL_CHECK_MS : CHECK_EVERY_MS;
       const pollInMs = this.#pollAt - this.#now();
       await this.#sleep(Math.min(pollInMs, this.#absence.dueInMs, checkMs, leftMs), signal);
     }
@@ -308,6 +316,7 @@ export class ScheduleWorker {
     const plan = read === null || "running" in read ? null : this.#plan(caller, read);
     if (running === null) this.#follower.follow(null);
     if (plan?.isChanged === false) return this.#schedulePoll(plan);
+    if (plan !== null && this.#isHeldBack(plan)) return null;
     if (ifDue !== undefined && plan?.run) return ifDue;
     this.#expectsRun = false;
     const regained = isRegainable(running, caller.acquisition) ? await regain?.(running) : null;
@@ -325,6 +334,7 @@ export class ScheduleWorker {
     try {
       const stored = await rows.read(schedule, { signal });
       const locked = this.#plan(caller, stored, held.token);
+      if (this.#isHeldBack(locked)) return null;
       if (ifDue !== undefined && locked.run !== null) return ifDue;
       started = await this.#writePlan(locked, held, signal);
       return started;
@@ -334,6 +344,13 @@ export class ScheduleWorker {
         peers.hosted.end(schedule, held.token);
       }
     }
+  }
+
+  /** Whether the plan begins an attempt during the `RestoreHold`. The worker then reads nothing until the release. */
+  #isHeldBack(plan: SchedulePlan): boolean {
+    this.#awaitsRelease = plan.run !== null && this.parts.restoreHold.isHeld;
+    if (this.#awaitsRelease) this.#pollAt = Infinity;
+    return this.#awaitsRelease;
   }
 
   /** Sets the next read after a poll that found the lock held. */

@@ -37,7 +37,7 @@ const DECLARED_TWICE =
   "a schedule is declared twice on this node, and only the first job runs: give each job its own name";
 
 export interface SchedulesOptions
-  extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "locks" | "lockRows"> {
+  extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "locks" | "lockRows" | "restoreHold"> {
   readonly log: Pick<Log, "put" | "reader" | "writer">;
   /** Name of this node. It is stored with each run that the node's program makes, to show where the job ran. */
   readonly name: string;
@@ -86,6 +86,7 @@ export class Schedules {
       locks,
       rows,
       monitor: this.monitor,
+      restoreHold: options.restoreHold,
       polls: new CallLimiter(runtime.clock, stopping, POLL_BOUNDS),
       peers: new SchedulePeers(
         options,

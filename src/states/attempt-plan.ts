@@ -1,5 +1,6 @@
 // Decides by a key's stored alarms whether an attempt runs. Nothing here waits or writes.
 import type { StepRunner } from "../api/step-runner.ts";
+import { type RestoreHold, restoreHoldError } from "../store/restore-hold.ts";
 import {
   isExhausted,
   MAX_UNENDED,
@@ -71,6 +72,7 @@ interface Planner {
   readonly runner: StepRunner;
   readonly versions: StateVersions;
   readonly outages: Outages;
+  readonly restoreHold: RestoreHold;
   /** This node's address. */
   readonly self: string;
 }
@@ -88,6 +90,8 @@ export function planAttempt(
   if (before?.at === undefined) return { kind: "no_alarm" };
   if (before.at > now && !cue.force)
     return { kind: "not_due", dueInMs: Math.ceil(before.at - now) };
+  if (planner.restoreHold.isHeld)
+    return { kind: "no_handler", error: restoreHoldError("the alarm waits").message };
   const { at, attempts = 0, unended = 0, undecided = 0, ...rest } = before;
   const isExcused =
     unended > 0 && planner.outages.haveInterrupted(key, now - at + maxCrashPauseMs(attempts));

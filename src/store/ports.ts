@@ -42,7 +42,8 @@ export interface Store {
   shards(lockName: string): ShardStore;
   /**
    * Identifies this database. A copy, a restored backup and another database of the same name have other identities.
-   * A copy that has the same identity is distinguished by `servers`.
+   * A copy that has the same identity is distinguished by `servers`. Stores the `RestoreHold` if the tables come from
+   * another database.
    */
   identity(options?: CallOptions): Promise<string>;
   /** Only if the database can have an inbox. */

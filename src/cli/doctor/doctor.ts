@@ -24,6 +24,7 @@ import {
   ownMemberOf,
 } from "./network.ts";
 import { checkProcesses } from "./processes.ts";
+import { checkRestoreHold } from "./restore-hold.ts";
 import { checkSharedSchedules } from "./schedules.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
 import { checkScopes, checkTokens } from "./tokens.ts";
@@ -93,6 +94,7 @@ export default command({
     const canReadStore = running !== null && storage.findings.every(({ ok }) => ok);
     const findings = [
       ...storage.findings,
+      ...checkRestoreHold(running?.restoreHold === true, storage.findings),
       passed("time zones", describeZoneRules()),
       ...checkClocks(clock, storage.writtenMs),
       ...(node.isLocal && !node.isWaiting ? await checkPorts(config, running, clock) : []),

@@ -15,6 +15,8 @@ import { durationText } from "../values.ts";
 import { checkLogFormat } from "./log-format.ts";
 import { isNodeAt, takesConnections } from "./network.ts";
 import { checkYieldRequests } from "./yield-requests.ts";
+import { checkRestoreHold } from "./restore-hold.ts";
+import { readRestoreHold } from "../../store/restore-hold.ts";
 
 const PING_TIMEOUT_MS = 2_000;
 
@@ -45,6 +47,7 @@ export async function checkStore(target: StoreTarget, runtime: Runtime): Promise
     const opened = await inspectStore(store, target, runtime);
     contents = [
       ...(await checkOtherClusters(store, target.lockName)),
+      ...checkRestoreHold(await readRestoreHold(store.settings, { timeoutMs: PING_TIMEOUT_MS })),
       ...(await checkLogFormat(store, { timeoutMs: PING_TIMEOUT_MS })),
     ];
     return opened;

@@ -181,7 +181,8 @@ export function createClientApi(
       const logTime = time === 0 ? undefined : timestampOf(time);
       const inboxId = askInbox ? await parts.inboxAdmin.readId(call) : undefined;
       const response = statusResponse(node, settings, cluster, await reporting);
-      return { ...response, logFormat, logTime, problem, inboxId };
+      const restoreHold = parts.restoreHold.isHeld;
+      return { ...response, logFormat, logTime, problem, inboxId, restoreHold };
     }),
     ...writeRoutes(node),
     serve(get, (request, call) => getVersions(node, clock, maxBytes, request, call)),

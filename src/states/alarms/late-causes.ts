@@ -1,5 +1,8 @@
+import { HOLD_FIX, HOLD_PROBLEM } from "../../store/restore-hold.ts";
+
 /** The causes of late alarms, each with its fix. */
 export const LATE_CAUSES = {
+  held: `${HOLD_PROBLEM}: ${HOLD_FIX}`,
   "no-shards":
     "the leader runs without shards, and knows no owner: give all nodes the same --shards, or --workers",
   "no-owner":

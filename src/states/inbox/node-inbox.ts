@@ -10,6 +10,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Timer } from "../../runtime/runtime.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
+import type { RestoreHold } from "../../store/restore-hold.ts";
 import { findStatePrefix, noActorError } from "../admin/actor-key.ts";
 import { keyMovedError } from "../step-errors.ts";
 import { againIn, type CallResult, WAIT_MS, waitMsOf } from "./call-rules.ts";
@@ -34,6 +35,7 @@ interface NodeInboxOptions extends LeaderAccess {
   readonly prefixes: StatePrefixes;
   readonly owners: Pick<Owners, "messages" | "ownerOf" | "ownerAddresses" | "observe">;
   readonly attempts: QueuedAttempts;
+  readonly restoreHold: RestoreHold;
   /** The release of a member; undefined if it is not known. */
   readonly releaseOf: (address: string) => string | undefined;
 }
@@ -183,9 +185,13 @@ export class NodeInbox {
     return (await operation.race(taken)).prefixes;
   };
 
-  /** Address of the first owner of keys whose release has queued calls. Nodes may disagree for a moment, since two drainers do no harm. */
+  /**
+   * Address of the first owner of keys whose release has queued calls; null while the calls are held. Nodes may disagree
+   * for a moment, since two drainers do no harm.
+   */
   get drainerAddress(): string | null {
-    const { owners, releaseOf, self } = this.options;
+    const { owners, releaseOf, self, restoreHold } = this.options;
+    if (restoreHold.isHeld) return null;
     const canDrain = (address: string) =>
       address === self || Bun.semver.satisfies(releaseOf(address) ?? "0.0.0", ">=0.10.0");
     return owners.ownerAddresses().toSorted().find(canDrain) ?? null;

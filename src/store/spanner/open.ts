@@ -12,6 +12,7 @@ import { parsePath, type SpannerLocation } from "./path.ts";
 import { spannerSemaphores } from "./semaphores.ts";
 import { spannerSettings } from "./settings.ts";
 import { spannerShards } from "./shards.ts";
+import { recordOrigin } from "./origin.ts";
 
 /**
  * Opens a Spanner database whose tables exist. Throws `invalid_argument` for an invalid path or table name,
@@ -59,6 +60,7 @@ function spannerStore(
     /** The database's name distinguishes a restored backup from the original. */
     async identity(options = {}) {
       const { database, runtime } = lockConnection;
+      await recordOrigin(lockConnection, settings, lockTable, options);
       return `spanner/${database}/${await databaseId(settings, runtime.random, options)}`;
     },
 

@@ -1,4 +1,6 @@
 import { Database } from "bun:sqlite";
+import { settingRow } from "../reserved-names.ts";
+import { HELD, RESTORE_HOLD_SETTING } from "../restore-hold.ts";
 import { fileError, storeError } from "./errors.ts";
 import { checkOwner } from "./schema.ts";
 import { checkWal, forgetWal } from "./wal-base.ts";
@@ -24,4 +26,19 @@ export function copyDatabase(path: string, copy: string): void {
   }
   using database = new Database(copy, { readwrite: true, create: false });
   forgetWal(database);
+  storeHold(database);
+}
+
+/** Stores the `RestoreHold` in each lock table. A file has no lasting identity by which a node could notice its restore. */
+function storeHold(database: Database): void {
+  const lockTables = database.query<{ readonly name: string }, []>(
+    `SELECT tables.name FROM sqlite_schema AS tables, pragma_table_info(tables.name) AS columns
+     WHERE tables.type = 'table' AND columns.name IN ('heartbeat', 'boot', 'writer')
+     GROUP BY tables.name HAVING count(*) = 3`,
+  );
+  for (const { name } of lockTables.all()) {
+    const table = `"${name.replaceAll('"', '""')}"`;
+    const hold = [settingRow(RESTORE_HOLD_SETTING), HELD];
+    database.run(`INSERT OR REPLACE INTO ${table} (name, writer) VALUES (?, ?)`, hold);
+  }
 }

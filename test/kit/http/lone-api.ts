@@ -37,6 +37,7 @@ export function loneParts(clock: Clock): ClientParts {
   return {
     actors: missingPart("an actor"),
     alarms: null,
+    restoreHold: { isHeld: false },
     attachServer: null,
     workers: null,
     batchSizes: new BatchSizes(),

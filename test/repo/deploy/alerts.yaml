@@ -378,6 +378,17 @@ tests:
           - { labels: '{alertname="HedgerowAlarmsRestart"}', value: 1 }
           - { labels: '{alertname="HedgerowStateNearlyFull"}', value: 1 }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: [] }
+  - name: the hold after a restore alerts once for the cluster, until its release
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x20" }
+      - { series: 'hedgerow_restore_hold{job="h", instance="a"}', values: "1x9 0x10" }
+      - { series: 'hedgerow_restore_hold{job="h", instance="b"}', values: "1x9 0x10" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="HedgerowRestoreHold"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 12m, exp_samples: [] }
   - name: failed alarms alert through a change of the leader until their retry, and late ones only if they stay late
     interval: 1m
     input_series:

@@ -244,6 +244,7 @@ describe.skipIf(lacksPrograms).each(rows)("nodes log in with $name", (row) => {
         await run(blockWith(RUNBOOK, "sleep 90", { ...ofLogin, "sleep 90": "true" }));
       await run(blockWith(RUNBOOK, "hedgerow schema view"));
       if (!isWhole) await run(blockWith(RUNBOOK, "hedgerow schema inbox", SHOP_NAMES));
+      await run(blockWith(RUNBOOK, "hedgerow restore release"));
 
       await shop.order("bob", "add", 6);
       // Order 3 was queued and delivered after the backup. The runbook says that a restore of the schema loses its call.

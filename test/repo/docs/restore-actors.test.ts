@@ -14,12 +14,12 @@ const WAIT_MS = 120_000;
 /** subs/1 is erased after the backup, subs/2 is charged after it, and subs/3 still waits for its charge. */
 const KEYS = ["subs/1", "subs/2", "subs/3"];
 
-/** Starts the runbook's node on a SQLite file, and a shell that reaches it. */
+/** Starts a node on a SQLite file, and a shell that reaches it. */
 async function startNode(folder: string, file: string) {
   const host = `127.0.0.1:${freePort()}`;
   const url = `http://${host}`;
   const env = { HEDGEROW_STORE: `sqlite:${join(folder, file)}`, HEDGEROW_SERVER: url };
-  const command = blockWith(RUNBOOK, "hedgerow serve --state-prefix").replace(/ *#.*|\n/g, "");
+  const command = "hedgerow serve --state-prefix subs/";
   const flags = `--http-addr ${host} --peer-addr 127.0.0.1:${freePort()}`;
   const script = `${HEDGEROW_FUNCTION.replace("{ ", "{ exec ")}\n${command} ${flags}`;
   const node = startProcess(["-c", script], folder, env, ["bash"]);
@@ -28,8 +28,8 @@ async function startNode(folder: string, file: string) {
   return { node, url, run: (commands: string) => runCommands(commands, folder, env) };
 }
 
-/** Runs the service until no key has an alarm, and returns the keys that it has charged. */
-async function chargeAll(url: string): Promise<string[]> {
+/** Starts the service. `chargeAll` runs the due alarms, and returns all keys that the service has charged. */
+async function startService(url: string) {
   const charged = new Set<string>();
   const Subscription = actor({
     prefix: "subs/",
@@ -38,10 +38,13 @@ async function chargeAll(url: string): Promise<string[]> {
     alarms: { charge: (_state, { key }) => void charged.add(key) },
   });
   const options = { actors: [Subscription], logger: silentLogger, timeoutMs: WAIT_MS };
-  await using service = await attach(url, options);
-  // A due alarm runs before a call.
-  for (const key of KEYS) await service.actor(Subscription, key.replace("subs/", "")).ping();
-  return [...charged].sort();
+  const service = await attach(url, options);
+  const chargeAll = async () => {
+    // A due alarm runs before a call.
+    for (const key of KEYS) await service.actor(Subscription, key.replace("subs/", "")).ping();
+    return [...charged].sort();
+  };
+  return { charged, chargeAll, [Symbol.asyncDispose]: () => service.close() };
 }
 
 test("after the runbook's steps, a restored backup charges neither an erased customer nor one who has paid", async () => {
@@ -55,14 +58,22 @@ test("after the runbook's steps, a restored backup charges neither an erased cus
     }
   }
   await first.run("hedgerow backup restored.db");
-  // The negative control: without the steps, the backup's data charges all three.
-  expect(await chargeAll(first.url)).toEqual(KEYS);
+  {
+    // The original is not held, and charges all three.
+    await using service = await startService(first.url);
+    expect(await service.chargeAll()).toEqual(KEYS);
+  }
   first.node.child.kill("SIGTERM");
   await first.node.ended();
 
   const { url, run } = await startNode(folder, "restored.db");
+  await using service = await startService(url);
+  await expect(service.chargeAll()).rejects.toThrow("`hedgerow restore release`");
   const listed = await run(blockWith(RUNBOOK, "hedgerow alarms --late"));
   expect(listed.match(/^subs\/\d/gm)).toEqual(["subs/2", "subs/3"]);
   await run(blockWith(RUNBOOK, "cancel-alarm subs/2"));
-  expect(await chargeAll(url)).toEqual(["subs/3"]);
+  expect(service.charged.size).toBe(0);
+  await run(blockWith(RUNBOOK, "hedgerow restore release"));
+  await until("the alarm fires", () => service.charged.size > 0, WAIT_MS);
+  expect(await service.chargeAll()).toEqual(["subs/3"]);
 }, 400_000);

@@ -47,6 +47,7 @@ class ScaleStory extends AlarmStory {
       routes: () => routes,
       owners: core.owners,
       log: core.log,
+      restoreHold: core.restoreHold,
       store: changed(log, { newest }),
       maxBytes,
     });

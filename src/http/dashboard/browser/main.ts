@@ -65,12 +65,15 @@ const statusPoller = new Poller(async () => {
 
 /** Shows the state in the header, and above each view the problem that `/readyz` reports. */
 function showHealth(failure: string | null, status: Status | undefined): void {
-  const { problem = "", goLeader = "", scope = "" } = status ?? {};
+  const { problem = "", goLeader = "", scope = "", restoreHold } = status ?? {};
   showText("live", failure ?? (problem === "" ? "live" : "not ready"));
   byId("live").className = failure === null && problem === "" ? "state good" : "state bad";
   const goProblem = `the leader ${goLeader} is a node of Go's hedge or spindle: see docs/operate/from-hedge.md`;
   const scopeProblem = `the scope ${scope} sees only the leader, the members and its workers here: for the rest, change to an rw or ro token`;
-  const reason = problem || (goLeader && goProblem) || (scope && scopeProblem);
+  const holdProblem = restoreHold
+    ? 'the database is a restored backup or a copy: alarms, queued calls and cron jobs wait for "hedgerow restore release"'
+    : "";
+  const reason = problem || holdProblem || (goLeader && goProblem) || (scope && scopeProblem);
   showText("problem", reason);
   byId("problem").hidden = reason === "";
 }

@@ -1,6 +1,7 @@
 import type { Logger } from "../../../observe/logger.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import { settingRow } from "../../reserved-names.ts";
+import { HELD, RESTORE_HOLD_SETTING } from "../../restore-hold.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import type { PrimaryServer } from "../connection/server-reader.ts";
 import { DURABLE, TIMELINE } from "../sql.ts";
@@ -8,14 +9,15 @@ import type { Tables } from "./tables.ts";
 
 /** The row that says in which database the lock table's claims were made, as `SYSTEM/DATABASE/TABLES`. */
 const ORIGIN_ROW = settingRow("origin");
+const HOLD_ROW = settingRow(RESTORE_HOLD_SETTING);
 /** Placeholder for a system identifier that the server does not report. */
 const UNKNOWN = "?";
 /** Maximum rows that one statement of `endClaims` reads. */
 export const ENDED_PER_STATEMENT = 2_000;
 
 /**
- * Ends the claims and sessions that a dump has brought from another database, as a promotion does. Also writes the
- * server's timeline for nodes that may not read it.
+ * Ends the claims and sessions that a dump has brought from another database, as a promotion does, and stores the
+ * `RestoreHold`. Also writes the server's timeline for nodes that may not read it.
  */
 export async function adoptRows(
   lane: ConnectionLane,
@@ -43,9 +45,12 @@ export async function adoptRows(
       ON CONFLICT (name) DO UPDATE SET writer = excluded.writer, timeline = excluded.timeline WHERE o.writer = $3::text
       RETURNING name),
     ended AS (UPDATE ${lock} SET timeline = '' WHERE $4::boolean AND EXISTS (SELECT FROM origin)
-      AND name <> $1 AND timeline <> '')
+      AND name <> $1 AND timeline <> ''),
+    held AS (INSERT INTO ${lock} (name, token, heartbeat, timeline, lease_ms, writer)
+      SELECT $6::text, 0, 0, '', 0, '${HELD}' FROM origin WHERE $4::boolean
+      ON CONFLICT (name) DO UPDATE SET writer = excluded.writer)
     SELECT name FROM origin`;
-  const values = [ORIGIN_ROW, origin, stored, isRestored, hasTimeline];
+  const values = [ORIGIN_ROW, origin, stored, isRestored, hasTimeline, HOLD_ROW];
   const changed = await lane.writeIdempotent("write the origin", options, text, values);
   if (isRestored && changed.length > 0) {
     logger.warn("the tables come from another database: its leases, locks and sessions have ended");

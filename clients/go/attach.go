@@ -92,7 +92,7 @@ type AttachedNode struct {
 	retries     workerRetries
 	leads, owns role
 	leader      atomic.Pointer[knownLeader]
-	// The Held of each running step of a worker, by key.
+	// The running steps of a worker by key, each with an *atomic.Bool that Owned sets.
 	workerSteps sync.Map
 	// Asks for a renewal. Several causes share one.
 	renewNow chan struct{}

@@ -160,6 +160,7 @@ func (r *attachmentRenewer) apply(done renewal) {
 	}
 	r.renewedAt = done.sentAt
 	n.leader.Store(&knownLeader{done.response.Leader, done.sentAt.Add(a.settings.Lease.AsDuration())})
+	a.deliveries.cancelForRenewal(done.response.Canceled)
 	n.grants.apply(done.sequence, done.sentAt, done.response)
 	n.succeed(renewing)
 	n.noteUnserved(done.response.GetUnserved(), a.settings)

@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +29,8 @@ type dispatcher struct {
 	mu sync.Mutex
 	// Ends the context of each delivery without a result.
 	cancels map[uint64]context.CancelCauseFunc
+	// The deliveries that the newest renewal has canceled. A stream may still bring them.
+	canceled []uint64
 }
 
 func newDispatcher(ctx context.Context, a *attachment) *dispatcher {
@@ -58,6 +61,14 @@ func (d *dispatcher) cancel(numbers []uint64) {
 	}
 }
 
+// cancelForRenewal applies the cancellations in the response of a renewal. Call it before the grants are extended.
+func (d *dispatcher) cancelForRenewal(numbers []uint64) {
+	d.mu.Lock()
+	d.canceled = numbers
+	d.mu.Unlock()
+	d.cancel(numbers)
+}
+
 // start calls the delivery's handler in a goroutine. It returns false if the process refuses the delivery at once.
 func (d *dispatcher) start(delivery *pb.Delivery) bool {
 	h, ok := d.admit(delivery)
@@ -72,6 +83,9 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 	ctx, cancel := context.WithCancelCause(parent)
 	d.mu.Lock()
 	d.cancels[delivery.Number] = cancel
+	if _, isCanceled := slices.BinarySearch(d.canceled, delivery.Number); isCanceled {
+		cancel(nil) // the handler does not begin
+	}
 	d.mu.Unlock()
 	go d.run(ctx, cancel, deadline, h)
 	return true
@@ -166,9 +180,6 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		}
 		message.Held = h.grant.held
 	}
-	if delivery.GetOwnerToken() != "" {
-		defer d.process.beginWorkerStep(ctx, d.attachment.settings, delivery)()
-	}
 	if delivery.Callers != "" {
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
@@ -178,10 +189,13 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	var reply []byte
 	var change *pb.StepChange
 	var err error
-	if isStep(delivery) {
-		reply, change, err = d.process.states.run(ctx, delivery, d.process)
-	} else {
+	switch {
+	case !isStep(delivery):
 		err = d.callUserCode(delivery, func() (err error) { reply, err = h.handler(ctx, message); return err })
+	case d.attachment.settings.GetIsWorker():
+		reply, change, err = d.process.runWorkerStep(ctx, delivery)
+	default:
+		reply, change, err = d.process.states.run(ctx, delivery, d.process)
 	}
 	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
@@ -248,7 +262,7 @@ func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
 	delete(d.cancels, result.Number)
 	d.mu.Unlock()
 	cancel(nil)
-	if _, hasFailed := result.Result.(*pb.DeliveryResult_Failure); hasFailed && h.delivery.GetOwnerToken() != "" {
+	if _, hasFailed := result.Result.(*pb.DeliveryResult_Failure); hasFailed && d.attachment.settings.GetIsWorker() {
 		wasInterrupted := h.grant.err() != nil
 		result.WasInterrupted = &wasInterrupted
 	}

@@ -42,10 +42,10 @@ func endedGrant(reason *Error) *attachedGrant {
 // correct right after a pause of the process. A process owns keys only while it has OnKey, a [AttachedNode.WhileOwner]
 // task or an [AttachedNode.ObserveOwned] observer.
 //
-// A worker has the ownership only during a step of the key. At any other time [Held.Err] is [ErrNotSupported].
+// A worker owns no key: [Held.Err] is [ErrNotSupported], and a running step of the key fails with that error.
 func (n *AttachedNode) Owned(key string) (Held, bool) {
 	if n.grants.attached().GetIsWorker() {
-		return n.ownedByStep(key)
+		return n.refuseFence(key), false
 	}
 	n.warnWithout(&n.owns, "Owned stays false, since this process is no candidate: give OnKey, or call WhileOwner or ObserveOwned")
 	if g := n.grants.find(theShardOf(key)); g != nil {

@@ -2,7 +2,8 @@ package hedgerow
 
 import (
 	"context"
-	"strconv"
+	"errors"
+	"sync/atomic"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -43,24 +44,32 @@ func (n *AttachedNode) sidecarWork() string {
 	return ""
 }
 
-// beginWorkerStep gives [AttachedNode.Owned] the fence of the key's owner, until the returned function is called. ctx is
-// that of the step.
-func (n *AttachedNode) beginWorkerStep(ctx context.Context, settings *pb.AttachResponse, delivery *pb.Delivery) (end func()) {
-	name := settings.ShardLockPrefix + strconv.Itoa(int(shardOf(delivery.Key, settings.Shards)))
-	step := childOf(ctx)
-	n.workerSteps.Store(delivery.Key, Held{Name: name, Token: delivery.GetOwnerToken(), attempt: &step})
-	return func() {
-		n.workerSteps.Delete(delivery.Key)
-		step.cancel(newError(ErrClaimLost, nil, "the worker's step has ended"))
-	}
+// noFenceError is the error of [AttachedNode.Owned] in a worker. "No fence" in src/workers/DESIGN.md has the reason.
+func noFenceError() *Error {
+	const fix = "keep the value in the actor's state, or take a lock and fence the write with that"
+	return newError(ErrNotSupported, nil, "Owned: a worker owns no key, so its step has no fence: %s", fix)
 }
 
-// ownedByStep implements [AttachedNode.Owned] for a worker.
-func (n *AttachedNode) ownedByStep(key string) (Held, bool) {
-	if step, isRunning := n.workerSteps.Load(key); isRunning {
-		return step.(Held), step.(Held).Err() == nil
+// runWorkerStep runs a step, and fails it if [AttachedNode.Owned] was called for its key meanwhile. Owned cannot return
+// an error, so the step would otherwise skip its write and succeed.
+func (n *AttachedNode) runWorkerStep(ctx context.Context, delivery *pb.Delivery) ([]byte, *pb.StepChange, error) {
+	var wantsFence atomic.Bool
+	n.workerSteps.Store(delivery.Key, &wantsFence)
+	defer n.workerSteps.Delete(delivery.Key)
+	reply, change, err := n.states.run(ctx, delivery, n)
+	if wantsFence.Load() {
+		return nil, nil, errors.New(noFenceError().Message) // only the text, since the sender's error has its own code
 	}
-	failure := workerError("Owned, outside a step of that key,")
-	n.owns.warning.Do(func() { n.logger.Error("a worker runs only Actors and KeyStates", "error", failure) })
-	return Held{grant: endedGrant(failure)}, false
+	return reply, change, err
+}
+
+// refuseFence implements [AttachedNode.Owned] for a worker.
+func (n *AttachedNode) refuseFence(key string) Held {
+	failure := noFenceError()
+	if wantsFence, isRunning := n.workerSteps.Load(key); isRunning {
+		wantsFence.(*atomic.Bool).Store(true)
+	} else {
+		n.owns.warning.Do(func() { n.logger.Error("a worker runs only Actors and KeyStates", "error", failure) })
+	}
+	return Held{grant: endedGrant(failure)}
 }

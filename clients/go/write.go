@@ -108,6 +108,8 @@ func newWrite(what string, options []WriteOption, refused ...string) (*write, er
 		}
 	}
 	switch {
+	case w.held != nil && w.held.grant != nil && errors.Is(w.held.Err(), ErrNotSupported):
+		return nil, w.held.Err() // the result of Owned in a worker
 	case w.hasID && w.id == "":
 		return nil, usageError("%s: the ID is empty: give 1 to 128 bytes, or remove the option", what)
 	case w.ttl != nil && w.ttl.AsDuration() < time.Second:

@@ -118,6 +118,12 @@ export class Outbox {
     return this.#abandonedBytes.get(kind) ?? 0;
   }
 
+  /** The numbers of the deliveries without a result whose senders have left. */
+  canceledNumbers(): bigint[] {
+    const canceled = this.#open.values().filter(({ message }) => message.signal.aborted);
+    return canceled.map(({ number }) => number).toArray();
+  }
+
   /** Hands a message to the process. Resolves only at the outcome, even if the sender leaves before. */
   deliver(message: OutgoingMessage, token = ""): Promise<DeliveryOutcome> {
     const isAbandoned = message.signal.aborted && !message.outlivesSender;
@@ -173,8 +179,7 @@ export class Outbox {
     this.#endStream(new HedgerowError("conflict", "the attachment has a later stream: read that"));
     this.#takeBackAfter(received);
     // The previous stream may have lost cancellations.
-    const abandoned = this.#open.values().filter(({ message }) => message.signal.aborted);
-    this.#notices.canceled = abandoned.map(({ number }) => number).toArray();
+    this.#notices.canceled = this.canceledNumbers();
     const stream: OpenStream = { wake: null, error: null };
     this.#stream = stream;
     this.#streamClosedAt = null;

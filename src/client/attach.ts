@@ -10,8 +10,7 @@ import { WEB_PLATFORM } from "./connect.ts";
  * No handler runs before this call has returned.
  *
  * Nodes with `--workers` may be behind a load balancer. The process is then a worker, which runs only `actors` and
- * `keyStates`. Other handlers and `whileLeader`, `whileOwner` and `observeOwned` throw `not_supported`, and so does
- * `owned` outside a step of its key.
+ * `keyStates`. Other handlers and `whileLeader`, `whileOwner`, `observeOwned` and `owned` throw `not_supported`.
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.

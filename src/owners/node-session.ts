@@ -17,6 +17,8 @@ export interface SessionRenewal {
 export interface NodeSessionOptions extends Pick<LeaderRole, "runtime" | "logger"> {
   readonly store: ShardStore;
   readonly timing: LeaseTiming;
+  /** Milliseconds from one renewal to the next. */
+  readonly renewEveryMs: () => number;
   readonly ownership: Ownership;
   /** Data for all other nodes, written with each renewal. */
   readonly info: () => string;
@@ -117,14 +119,14 @@ export class NodeSession {
 
   async #renew(): Promise<void> {
     if (this.#stopped) return;
-    const { timing, runtime, logger, onRenewed, onFatal } = this.options;
+    const { timing, renewEveryMs, runtime, logger, onRenewed, onFatal } = this.options;
     this.#timer?.cancel();
     const sentAt = runtime.clock.now();
     let pauseMs = timing.retryMs;
     try {
       const renewal = await this.#heartbeat();
       this.#failure = null;
-      pauseMs = renewal === null ? 0 : sentAt + timing.renewEveryMs - runtime.clock.now();
+      pauseMs = renewal === null ? 0 : sentAt + renewEveryMs() - runtime.clock.now();
       if (renewal !== null) onRenewed(renewal);
     } catch (error) {
       if (this.#stopped) return; // `close` reports a store that fails

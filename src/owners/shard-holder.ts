@@ -45,8 +45,12 @@ export interface ShardStats {
   readonly sessionsLost: number;
 }
 
-/** The part of a node with `--workers` that decides by the sessions whether the node takes shards. */
+/** The part of a node with `--workers` that decides when the node takes shards, and when it may release them. */
 export interface WorkerSessions {
+  /** Milliseconds between two renewals of the session. */
+  readonly renewEveryMs: number;
+  /** Called when claims have ended, before their shards can be released. It may keep a shard by `ShardClaim.grant`. */
+  readonly onClaimsEnded: (claims: readonly ShardClaim[]) => void;
   /** Whether this node is the home of a worker. Each renewal writes that into the session. */
   readonly hasWorker: () => boolean;
   /** Called after each renewal with the sessions of the other nodes. */
@@ -55,7 +59,7 @@ export interface WorkerSessions {
 
 interface ShardHolderOptions extends Omit<
   NodeSessionOptions,
-  "ownership" | "info" | "onRenewed" | "onLost" | "grantsEnded"
+  "renewEveryMs" | "ownership" | "info" | "onRenewed" | "onLost" | "grantsEnded"
 > {
   readonly shards: number;
   readonly placement: ShardPlacement;
@@ -109,8 +113,8 @@ export class ShardHolder {
   /** Whether more nodes fail to reach this node than it reaches. This node then leaves its shards to the others. */
   #isCutOff = false;
   /**
-   * Whether an earlier node at this address still has a session whose shards it granted to attached processes; null
-   * before the first renewal.
+   * Whether an earlier node at this address still has a session whose shards it granted to attached processes, or
+   * whose steps ran in workers; null before the first renewal.
    */
   #followsGranter: boolean | null = null;
   readonly #moved = { gained: 0, lost: 0 };
@@ -142,6 +146,7 @@ export class ShardHolder {
       timing,
       agree,
       onFatal,
+      renewEveryMs: () => (this.#workers ?? timing).renewEveryMs,
       ownership: this.#ownership,
       info: () => encodeParticipant(this.#participant),
       onRenewed: (renewal) => this.#onRenewed(renewal),
@@ -352,7 +357,10 @@ export class ShardHolder {
       });
     this.#announcements.onRead(others, sentAt);
     const { self, isPassive = () => false } = this.options;
-    this.#followsGranter = others.some(({ address, grants }) => grants && address === self.address);
+    this.#followsGranter = others.some(
+      ({ address, grants, hasWorker }) =>
+        address === self.address && (grants || hasWorker !== undefined),
+    );
     const voters = isPassive(self.address)
       ? []
       : others.filter(({ address }) => !isPassive(address));
@@ -388,6 +396,7 @@ export class ShardHolder {
     const now = this.options.runtime.clock.now();
     for (const claim of claims) claim.end(now, this.#stopping ? "handed-over" : by);
     if (claims.length === 0) return;
+    this.#workers?.onClaimsEnded(claims);
     this.#signalChange();
     this.options.onLost?.(claims);
   }

@@ -8,6 +8,12 @@ import type {
   StepAttempt,
 } from "../gen/hedgerow/v1/workers_pb.ts";
 
+/**
+ * The `owner_token` of each step. A client of 0.11.0 makes a fence of it, which cannot be safe: "No fence" in DESIGN.md. No
+ * database takes this text for a token, and errors quote its first 40 characters.
+ */
+export const NO_FENCE = "a worker has no fence: take a lock";
+
 type Fields<Message> = Omit<Message, "$typeName" | "$unknown">;
 
 export type AttemptTerms = Fields<StepAttempt>;

@@ -10,14 +10,12 @@ import { isUnknownMethod } from "../rpc/errors.ts";
 import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 import { PrefixWorkers } from "./prefix-workers.ts";
+import { StepLeaseRenewal, type StepLeaseServer } from "./step-leases.ts";
 import { type OwnGroup, type WorkerGroup, workerGroupOf } from "./worker-group.ts";
+import type { WorkerTiming } from "./worker-timing.ts";
 
 const { syncWorkers } = WorkerService.method;
 
-/** Share of the lease between two calls to each other node. */
-const SYNC_SHARE = 0.1;
-/** Share of the lease after which a node without a response is out of reach. Its keys move only after a whole lease. */
-const SILENCE_SHARE = 0.4;
 /** Milliseconds between two publications of this node's list, so many workers that attach together cost few. */
 const PUBLISH_EVERY_MS = 20;
 
@@ -28,8 +26,6 @@ interface ListVersion {
 
 /** Another node with `--workers` that responds. */
 export interface ReachedNode {
-  /** When its last response arrived. */
-  readonly respondedAt: number;
   /** When this node sent the newest request that has had a response. */
   readonly askedAt: number;
   /** Aborts when it has been silent for too long, or another process has replaced it. */
@@ -37,8 +33,9 @@ export interface ReachedNode {
 }
 
 interface Listing extends ReachedNode {
-  respondedAt: number;
   askedAt: number;
+  /** Of the response to that request. */
+  stepLeases: StepLeaseRenewal | null;
   version: ListVersion;
   groups: readonly WorkerGroup[];
   readonly lose: () => void;
@@ -57,6 +54,8 @@ interface WorkerDirectoryOptions {
   readonly self: string;
   readonly incarnation: number;
   readonly leaseMs: number;
+  readonly timing: WorkerTiming;
+  readonly stepLeases: Pick<StepLeaseServer, "renew">;
   readonly members: () => readonly MemberInfo[];
   readonly ownGroups: () => readonly OwnGroup[];
   /** Called when the node at this address may no longer wait for the steps that it has sent here. */
@@ -73,8 +72,8 @@ export class WorkerDirectory {
   readonly changed: ConditionVariable;
   readonly #listings = new Map<string, Listing>();
   readonly #absences = new Map<string, Absence>();
-  /** The nodes with a request in flight that a change has caused. True: another must follow it. */
-  readonly #refreshes = new Map<string, boolean>();
+  /** The requests in flight that `refresh` has sent, by node. `isOutdated`: another must follow. */
+  readonly #refreshes = new Map<string, { readonly done: Promise<void>; isOutdated: boolean }>();
   readonly #observers = new Set<() => void>();
   readonly #byPrefix = new Map<string, PrefixWorkers>();
   /** Handlers whose last worker has just left the lists, by their signature. */
@@ -147,6 +146,12 @@ export class WorkerDirectory {
     return this.#listings.get(address);
   }
 
+  /** Milliseconds that the lease of another node's step has left; 0 if its owner is out of reach, or no longer awaits it. */
+  stepLeaseMs(owner: string, run: string): number {
+    const endsAt = this.#listings.get(owner)?.stepLeases?.endOf(run) ?? -Infinity;
+    return Math.max(0, endsAt - this.options.clock.now());
+  }
+
   /** Calls `observer` after each change of a list, until the caller calls the returned function. */
   observe(observer: () => void): () => void {
     this.#observers.add(observer);
@@ -161,17 +166,21 @@ export class WorkerDirectory {
     this.#publication = clock.schedule(inMs, () => this.#publish());
   }
 
-  /** Reads the list of a node at once, as when it has joined. */
-  refresh(address: string): void {
-    if (this.#tick === null || address === this.options.self) return;
-    const isInFlight = this.#refreshes.has(address);
-    this.#refreshes.set(address, isInFlight);
-    if (isInFlight) return;
-    void this.#sync(address).then(() => {
-      const isOutdated = this.#refreshes.get(address);
+  /** Reads the list of a node at once, as when it has joined. Resolves when a request to that node has ended. */
+  refresh(address: string): Promise<void> {
+    if (this.#tick === null || address === this.options.self) return Promise.resolve();
+    const inFlight = this.#refreshes.get(address);
+    if (inFlight !== undefined) {
+      inFlight.isOutdated = true;
+      return inFlight.done;
+    }
+    const done = this.#sync(address).then(() => {
+      const isOutdated = this.#refreshes.get(address)?.isOutdated;
       this.#refreshes.delete(address);
-      if (isOutdated) this.refresh(address);
+      if (isOutdated) void this.refresh(address);
     });
+    this.#refreshes.set(address, { done, isOutdated: false });
+    return done;
   }
 
   stop(): void {
@@ -181,7 +190,7 @@ export class WorkerDirectory {
   }
 
   get #silenceMs(): number {
-    return SILENCE_SHARE * this.options.leaseMs;
+    return this.options.timing.silenceMs;
   }
 
   get #version(): ListVersion {
@@ -189,8 +198,8 @@ export class WorkerDirectory {
   }
 
   #onTick(): void {
-    const { clock, self, leaseMs, members } = this.options;
-    this.#tick = clock.schedule(SYNC_SHARE * leaseMs, () => this.#onTick());
+    const { clock, self, timing, members } = this.options;
+    this.#tick = clock.schedule(timing.syncEveryMs, () => this.#onTick());
     const now = clock.now();
     if (now - this.#tickedAt >= this.#silenceMs) this.#resumedAt = now;
     this.#tickedAt = now;
@@ -222,18 +231,20 @@ export class WorkerDirectory {
     const groups = list.map((group) => workerGroupOf(self, group));
     this.#own = { list, groups, revision: this.#own.revision + 1 };
     this.#rebuild();
-    for (const address of this.#listings.keys()) this.refresh(address);
+    for (const address of this.#listings.keys()) void this.refresh(address);
   }
 
   #respond({ node, own, known }: SyncWorkersRequest) {
     const listed = this.#listings.get(node)?.version;
-    if (own !== undefined && (listed === undefined || isNewer(own, listed))) this.refresh(node);
+    if (own !== undefined && (listed === undefined || isNewer(own, listed)))
+      void this.refresh(node);
     const version = this.#version;
     const list = known === undefined || isNewer(version, known) ? this.#own.list : [];
     return {
       version,
       groups: list.map(({ handlers, ids }) => ({ handlers: [...handlers], ids: [...ids] })),
       hasLostCaller: this.#absences.get(node)?.cause === "lost",
+      stepLeases: this.options.stepLeases.renew(node),
     };
   }
 
@@ -265,8 +276,10 @@ export class WorkerDirectory {
     const listing = this.#listings.get(address) ?? newListing();
     this.#listings.set(address, listing);
     this.#absences.delete(address);
-    listing.askedAt = Math.max(listing.askedAt, askedAt);
-    listing.respondedAt = this.options.clock.now();
+    if (askedAt >= listing.askedAt) {
+      listing.askedAt = askedAt;
+      listing.stepLeases = new StepLeaseRenewal(response.stepLeases, askedAt, this.options.timing);
+    }
     if (!isNewer(version, listing.version)) return;
     listing.version = { incarnation: version.incarnation, revision: version.revision };
     listing.groups = groups.map((group) => workerGroupOf(address, group));
@@ -301,8 +314,8 @@ export class WorkerDirectory {
 function newListing(): Listing {
   const end = new AbortController();
   return {
-    respondedAt: -Infinity,
     askedAt: -Infinity,
+    stepLeases: null,
     version: { incarnation: -1, revision: 0 },
     groups: [],
     lost: end.signal,

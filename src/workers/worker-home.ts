@@ -7,9 +7,10 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import { SKIPPED, Worker } from "./worker.ts";
-import type { ReachedNode } from "./worker-directory.ts";
+import type { WorkerDirectory } from "./worker-directory.ts";
 import { type OwnGroup, signatureOf } from "./worker-group.ts";
 import { WorkerPool } from "./worker-pool.ts";
+import type { WorkerTiming } from "./worker-timing.ts";
 
 const { runStep, cancelStep } = WorkerService.method;
 
@@ -18,10 +19,13 @@ interface WorkerHomeOptions {
   /** The cluster's number of shards. */
   readonly shards: number;
   readonly handlerFailures: HandlerFailures;
-  /** See `WorkerDirectory.reached`. This node would notice it if such a node fell silent. */
-  readonly reached: (address: string) => ReachedNode | undefined;
-  /** See `WorkerDirectory.resumedAt`. */
-  readonly resumedAt: () => number;
+  readonly self: string;
+  readonly timing: WorkerTiming;
+  readonly sessionHeldForMs: () => number;
+  readonly directory: () => Pick<
+    WorkerDirectory,
+    "reached" | "refresh" | "resumedAt" | "stepLeaseMs"
+  >;
 }
 
 /** A step of another node. */
@@ -38,10 +42,11 @@ export class WorkerHome {
     serve(runStep, async ({ step, ...call }, { signal }) =>
       step === undefined ? SKIPPED : await this.#runRemote({ ...call, step }, signal),
     ),
-    serve(cancelStep, async ({ run }) => {
+    serve(cancelStep, async ({ run, awaitsSignal }, { signal }) => {
       const step = this.#remoteSteps.get(run);
       step?.cancel.abort();
-      return { isKnown: step !== undefined };
+      if (step === undefined) return { isKnown: false };
+      return { isKnown: !awaitsSignal || (await this.confirmSignal(run, signal)) };
     }),
   ];
   readonly #byId = new Map<number, { worker: Worker; pool: WorkerPool; signature: string }>();
@@ -70,13 +75,20 @@ export class WorkerHome {
   }
 
   add(attachment: Attachment, handlers: readonly StateHandler[], scope: string | null): void {
-    const { runtime, shards: shard, handlerFailures, resumedAt, reached } = this.options;
+    const { runtime, shards: shard, handlerFailures, timing, directory } = this.options;
     const { clock, random } = runtime;
     let id: number;
     do id = Math.floor(random.next() * 2 ** 32);
     while (this.#byId.has(id));
-    const shared = { clock, shard, handlerFailures, resumedAt, reached };
-    const worker = new Worker({ ...shared, id, attachment, scope });
+    const worker = new Worker({
+      ...{ clock, shard, handlerFailures, timing, id, attachment, scope },
+      resumedAt: () => directory().resumedAt,
+      stepLeaseMs: (call) => this.#stepLeaseMs(call),
+      onStepLeaseEnding: ({ run }) => {
+        const step = this.#remoteSteps.get(run);
+        if (step !== undefined) orphan(step);
+      },
+    });
     const signature = signatureOf(handlers);
     const pool = this.#pools.get(signature) ?? new WorkerPool(clock, handlers);
     this.#pools.set(signature, pool);
@@ -113,13 +125,28 @@ export class WorkerHome {
     for (const step of this.#remoteSteps.values()) if (step.owner === owner) orphan(step);
   }
 
+  /** Waits until the worker of a canceled step has confirmed its signal. Returns false if that is uncertain. */
+  async confirmSignal(run: string, signal?: AbortSignal): Promise<boolean> {
+    const worker = this.all().find((each) => each.runs(run));
+    return (await worker?.confirmSignals(signal)) ?? false;
+  }
+
+  #stepLeaseMs({ owner, run }: StepCall): number {
+    const { self, sessionHeldForMs, directory } = this.options;
+    return owner === self ? sessionHeldForMs() : directory().stepLeaseMs(owner, run);
+  }
+
   async #runRemote(call: StepCall, caller: AbortSignal | undefined): Promise<StepResult> {
     const { owner, run } = call;
-    if (this.options.reached(owner) === undefined || caller?.aborted) return SKIPPED;
+    const directory = this.options.directory();
+    if (directory.reached(owner) === undefined || caller?.aborted) return SKIPPED;
     const step: RemoteStep = { owner, cancel: new AbortController(), isOrphaned: false };
     const unfollow = caller && onAbort(caller, () => orphan(step));
     this.#remoteSteps.set(run, step);
     try {
+      // The owner may have opened or renewed its session since its last response.
+      const isShort = this.#stepLeaseMs(call) < this.options.timing.grantMs;
+      if (isShort) await directory.refresh(owner);
       const result = await this.run(call, step.cancel.signal);
       // The owner may still get this result. Its own silence is no failure of the handler.
       const isInterrupted = step.isOrphaned && result.end === RunStepEnd.FAILED;

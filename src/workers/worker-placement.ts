@@ -2,6 +2,7 @@ import type { Election } from "../leader/election.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Owners } from "../owners/owners.ts";
 import type { Participant, SeenSession } from "../owners/participants.ts";
+import type { WorkerSessions } from "../owners/shard-holder.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
 
 /**
@@ -10,7 +11,7 @@ import type { WorkerDirectory } from "./worker-directory.ts";
  */
 const PROVING_HEARTBEATS = 3;
 
-interface WorkerPlacementOptions {
+interface WorkerPlacementOptions extends Pick<WorkerSessions, "renewEveryMs" | "onClaimsEnded"> {
   readonly self: string;
   readonly logger: Logger;
   readonly owners: Pick<Owners, "setEndpoint" | "participants" | "shardHolder">;
@@ -33,8 +34,10 @@ export class WorkerPlacement {
   #serving: readonly ServingNode[] = [];
 
   constructor(private readonly options: WorkerPlacementOptions) {
-    const { self, owners, election, directory } = options;
+    const { self, owners, election, directory, renewEveryMs, onClaimsEnded } = options;
     owners.shardHolder.markAsHome({
+      renewEveryMs,
+      onClaimsEnded,
       hasWorker: () => directory.groups.some(({ home }) => home === self),
       onSessions: (others) => this.#onSessions(others),
     });

@@ -3,6 +3,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { AttachNode } from "../attach/attach-node.ts";
 import { type AttachMode, AttachServer } from "../attach/attach-server.ts";
 import type { Attachment } from "../attach/attachment.ts";
+import { MIN_CLOCK_RATE } from "../attach/grant-ledger.ts";
 import type { OutboxResponse } from "../attach/outbox.ts";
 import { HedgerowError, usageError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -12,13 +13,15 @@ import type { Family } from "../observe/families.ts";
 import { withoutForeignParts } from "../rpc/foreign-parts.ts";
 import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../rpc/port.ts";
 import { anySignal, onAbort } from "../runtime/abort.ts";
-import type { Runtime } from "../runtime/runtime.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock, Runtime } from "../runtime/runtime.ts";
 import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
 import { sidecarWorkError } from "./older-clients.ts";
 import { SlowStart } from "./slow-start.ts";
+import { StepLeaseServer } from "./step-leases.ts";
 import type { Worker } from "./worker.ts";
 import { type ReachedNode, WorkerDirectory } from "./worker-directory.ts";
 import { checkWorkerHandlers } from "./worker-group.ts";
@@ -27,6 +30,7 @@ import { workerMetrics } from "./worker-metrics.ts";
 import { WorkerPlacement } from "./worker-placement.ts";
 import { checkWorkerOf, checkWorkerShare, type WorkerScope } from "./worker-scopes.ts";
 import { WorkerSteps } from "./worker-steps.ts";
+import { workerTiming } from "./worker-timing.ts";
 
 /** Maximum attachments of a node with `--workers`. Each holds a stream, and renews about once a second. */
 export const MAX_WORKERS = 1_024;
@@ -36,6 +40,8 @@ const RENEWALS_PER_GRANT = 4;
 const MIN_RENEW_AFTER_MS = 400;
 /** Milliseconds for which a stopping home waits for the results of handlers, after it has withdrawn their grant. */
 const LAST_RESULTS_MS = 1_500;
+/** Milliseconds for `claim_lost` to leave on a forwarded stream. Without it the worker needs a second to give its home up. */
+const LAST_RESPONSE_MS = 25;
 
 export interface WorkerNode extends AttachNode {
   readonly peers: Peers;
@@ -57,20 +63,25 @@ export class WorkerServer extends AttachServer {
   readonly streamRoutes: readonly StreamRoute[];
   /** The attachments before their first renewal whose program awaits `attach`, and so can get a refusal. */
   readonly #awaited = new WeakSet<Attachment>();
+  readonly #clock: Clock;
 
   /** Throws `not_supported` if keys have no owners. */
   constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
     super(node, runtime, mode, MAX_WORKERS);
+    this.#clock = runtime.clock;
     const { peers, owners, election } = node;
     const { address: self, incarnation, leaseMs, sharding, logger } = node.config;
-    const shared = { runtime, clock: runtime.clock, peers, self, leaseMs };
+    const timing = workerTiming(leaseMs);
+    const sessionHeldForMs = () => owners.shardHolder.sessionHeldForMs;
+    const stepLeases = new StepLeaseServer(runtime, timing, sessionHeldForMs);
+    const shared = { runtime, clock: runtime.clock, peers, self, leaseMs, timing, stepLeases };
     const members = () => node.members();
     const home = new WorkerHome({
-      runtime,
+      ...shared,
+      sessionHeldForMs,
       shards: sharding?.shards ?? 0,
       handlerFailures: this.handlerFailures,
-      reached: (address) => directory.reached(address),
-      resumedAt: () => directory.resumedAt,
+      directory: () => directory,
     });
     const directory: WorkerDirectory = new WorkerDirectory({
       ...shared,
@@ -82,7 +93,7 @@ export class WorkerServer extends AttachServer {
     directory.observe(() => home.admitWaiters());
     this.home = home;
     this.directory = directory;
-    this.homes = new HomeCalls({ ...shared, directory, home });
+    this.homes = new HomeCalls({ ...shared, directory, home, keyShards: owners.keyShards });
     const limits = new OwnerLimits(owners, sharding?.shards ?? 1);
     const slowStart = new SlowStart(runtime.clock, directory);
     this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits, slowStart });
@@ -90,7 +101,11 @@ export class WorkerServer extends AttachServer {
     owners.messages.dividesByPrefix = true;
     owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
-    this.placement = new WorkerPlacement({ self, logger, owners, election, directory });
+    this.placement = new WorkerPlacement({
+      ...{ self, logger, owners, election, directory },
+      renewEveryMs: timing.sessionEveryMs,
+      onClaimsEnded: (claims) => this.homes.keepUntilSignaled(claims),
+    });
     this.routes = [
       directory.route,
       ...home.routes,
@@ -108,7 +123,7 @@ export class WorkerServer extends AttachServer {
   }
 
   memberJoined(address: string): void {
-    this.directory.refresh(address);
+    void this.directory.refresh(address);
   }
 
   override attach(
@@ -145,10 +160,10 @@ export class WorkerServer extends AttachServer {
     attachment.renew(request.sequence, { ...attachment.roles, owns: request.roles?.owns === true });
     if (request.taskFailures !== undefined)
       attachment.countTaskFailures(request.taskFailures, this.taskFailures);
-    // This node may own the key of a running step, so no grant outlasts its session. Without a session it owns no key,
-    // as late in a stop, and the steps of other owners must go on.
+    // This node's next step must find the grant within its lease, which is the session. Without a session the node owns
+    // no key, as late in a stop, and the steps of other owners must go on.
     const sessionHeldForMs = this.node.owners.shardHolder.sessionHeldForMs || Infinity;
-    const forMs = Math.floor(Math.min(worker.maxGrantMs(), sessionHeldForMs));
+    const forMs = Math.floor(Math.min(worker.maxGrantMs(), MIN_CLOCK_RATE * sessionHeldForMs));
     const shardTokens = worker.renew(request, forMs);
     if (worker.takesSteps !== takesSteps) this.directory.publishSoon();
     const minMs = Math.min(MIN_RENEW_AFTER_MS, attachment.leaseMs / 10);
@@ -159,6 +174,7 @@ export class WorkerServer extends AttachServer {
       leaderLease: durationFromMs(0),
       renewAfter: durationFromMs(Math.floor(Math.max(minMs, forMs / RENEWALS_PER_GRANT))),
       leader: this.node.leader ?? "",
+      canceled: attachment.outbox.canceledNumbers(),
       ...(refusal !== null && { unserved: refusal.message }),
       ...(unserved !== null && {
         unserved: worker.scope === null ? unserved.message : withoutForeignParts(unserved),
@@ -256,6 +272,7 @@ export class WorkerServer extends AttachServer {
       await worker.until(isIdle, LAST_RESULTS_MS);
     }
     this.attachments.dismiss(attachment);
+    if (worker.streamNode !== null) await sleep(this.#clock, LAST_RESPONSE_MS);
   }
 }
 

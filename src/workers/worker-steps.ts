@@ -16,7 +16,8 @@ import { noWorkerError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
 import type { SlowStart } from "./slow-start.ts";
-import type { StepCall } from "./step-call.ts";
+import { NO_FENCE, type StepCall } from "./step-call.ts";
+import type { StepLeaseServer } from "./step-leases.ts";
 import { stepOutcomeOf } from "./step-outcome.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
 import type { WorkerGroup } from "./worker-group.ts";
@@ -35,6 +36,7 @@ interface WorkerStepsOptions {
   readonly self: string;
   readonly directory: WorkerDirectory;
   readonly homes: HomeCalls;
+  readonly stepLeases: Pick<StepLeaseServer, "newRun">;
   readonly limits: OwnerLimits;
   readonly slowStart: SlowStart;
 }
@@ -56,12 +58,8 @@ interface PendingStep {
 export class WorkerSteps implements StepRunner {
   readonly isolatesAttempts = true;
   readonly maxConcurrentSteps = MAX_OWNER_STEPS;
-  readonly #runPrefix: string;
-  #runs = 0;
 
-  constructor(private readonly options: WorkerStepsOptions) {
-    this.#runPrefix = `${options.runtime.random.id()}.`;
-  }
+  constructor(private readonly options: WorkerStepsOptions) {}
 
   get prefixes(): readonly string[] {
     return this.options.directory.prefixes;
@@ -145,7 +143,7 @@ export class WorkerSteps implements StepRunner {
 
   /** Restarts the timeout of an attempt, which pays only for its own handler. */
   #callOf(step: PendingStep, worker: number, waitMs: number): StepCall {
-    const { runtime, self } = this.options;
+    const { runtime, self, stepLeases } = this.options;
     const { request, context } = step;
     const { attempt } = request;
     const waitedMs = step.tried === null ? 0 : runtime.clock.now() - step.beganAt;
@@ -155,7 +153,7 @@ export class WorkerSteps implements StepRunner {
     const { traceparent = "", tracestate = "" } = currentTraceHeaders() ?? {};
     return {
       owner: self,
-      run: this.#runPrefix + ++this.#runs,
+      run: stepLeases.newRun(),
       worker,
       key: context.key,
       data: request.data ?? NO_MESSAGE,
@@ -166,7 +164,7 @@ export class WorkerSteps implements StepRunner {
       callers: currentCallersField(),
       traceparent,
       tracestate,
-      ownerToken: context.token,
+      ownerToken: NO_FENCE,
       step: stepInputOf(waitedMs > 0 ? { ...request, timeMs } : request),
       timeoutMs: context.timeoutMs - (attempt === undefined ? waitedMs : 0),
       asAttempt: attempt && {

@@ -9,15 +9,16 @@ import { DeliveryKind, type RenewAttachmentRequest } from "../gen/hedgerow/v1/he
 import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
 import { withOnlyKeysOf } from "../owners/callers.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import type { StepCall, StepResult } from "./step-call.ts";
+import { NO_FENCE, type StepCall, type StepResult } from "./step-call.ts";
 import type { ReachedNode } from "./worker-directory.ts";
 import { WorkerGrant } from "./worker-grant.ts";
 import { WorkerSlots } from "./worker-slots.ts";
+import type { WorkerTiming } from "./worker-timing.ts";
 
 export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
 /** Maximum milliseconds for which the failure of an interrupted handler waits for the renewal that shows the cause. */
 const INTERRUPTED_MS = 1_000;
-/** Share of the lease after which a worker without a stream loses its grant, since no cancellation reaches its steps. */
+/** Share of the lease after which a worker without a stream loses its grant, since only the stream cancels the steps of a client of 0.11.0. */
 const NO_STREAM_SHARE = 0.4;
 /** Share of the lease below which a granted time shows trouble of the home: its session expires, or a node is silent. */
 const SHORT_GRANT_SHARE = 0.25;
@@ -34,16 +35,11 @@ interface WorkerOptions {
   readonly handlerFailures: HandlerFailures;
   /** See `WorkerDirectory.resumedAt`. */
   readonly resumedAt: () => number;
-  /** See `WorkerDirectory.reached`. */
-  readonly reached: (address: string) => ReachedNode | undefined;
-}
-
-/** A delivered step of another node. */
-interface RemoteDelivery {
-  readonly owner: ReachedNode;
-  readonly signal: AbortSignal;
-  /** Time of the first renewal after the step's cancellation. */
-  cancelSeenAt?: number;
+  readonly timing: WorkerTiming;
+  /** Milliseconds that the step's lease has left. For a step of this node, that is the time of its session. */
+  readonly stepLeaseMs: (call: StepCall) => number;
+  /** Cancels a step of another node. Does nothing for a step of this node, which the end of the session cancels. */
+  readonly onStepLeaseEnding: (call: StepCall) => void;
 }
 
 type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
@@ -66,8 +62,10 @@ export class Worker {
   #openAtEnd: number | null = null;
   /** When the home last granted a short time or none, since it lacked its session, another node or the stream. */
   #shortGrantAt = -Infinity;
-  /** The steps of other nodes whose handlers may run without a signal. */
-  readonly #unsignaled = new Set<RemoteDelivery>();
+  /** The delivered steps without a result, by their runs. */
+  readonly #steps = new Map<string, { readonly call: StepCall; readonly signal: AbortSignal }>();
+  /** `sequence` and `applied` of the newest renewal. */
+  #renewal = { sequence: 0n, applied: 0n };
   readonly #changed: ConditionVariable;
 
   constructor(private readonly options: WorkerOptions) {
@@ -85,23 +83,45 @@ export class Worker {
     return isServing && outbox.hasStream && !seemsDead && this.grant.token !== null;
   }
 
+  runs(run: string): boolean {
+    return this.#steps.has(run);
+  }
+
   /**
-   * Returns the longest grant that the worker may get now. It counts from the oldest `askedAt` of `streamNode` and of
-   * the steps' owners. No cancellation arrives without the first, and the owners wait only for a lease.
+   * Cancels the steps whose leases are about to end, and returns the longest grant within the other steps' leases. A canceled
+   * step sets no limit, since the response that extends the grant also signals that step.
    */
   maxGrantMs(): number {
-    const { outbox, leaseMs } = this.attachment;
-    const now = this.options.clock.now();
-    const passedOnAt = this.streamNode?.askedAt ?? now;
-    let from = passedOnAt;
-    for (const step of this.#unsignaled) {
-      if (step.signal.aborted) step.cancelSeenAt ??= now;
-      // A handler that ignores its signal must not end the grant of the worker's other steps.
-      const isSignaled = outbox.hasStream && passedOnAt >= (step.cancelSeenAt ?? Infinity);
-      if (isSignaled) this.#unsignaled.delete(step);
-      else from = Math.min(from, step.owner.askedAt);
+    const { clock, timing, stepLeaseMs, onStepLeaseEnding } = this.options;
+    // A client of 0.11.0 gets no cancellation without the node that passes on its stream.
+    const silentMs = clock.now() - (this.streamNode?.askedAt ?? Infinity);
+    let maxMs = Math.min(timing.grantMs, timing.maxStepLeaseMs - silentMs);
+    for (const { call, signal } of this.#steps.values()) {
+      if (signal.aborted) continue;
+      const leftMs = stepLeaseMs(call);
+      if (leftMs < timing.minStepLeaseMs) onStepLeaseEnding(call);
+      if (!signal.aborted) maxMs = Math.min(maxMs, MIN_CLOCK_RATE * leftMs);
     }
-    return from + MIN_CLOCK_RATE * leaseMs - now;
+    return maxMs;
+  }
+
+  /** Whether the time that the worker has been granted ends within the step's lease. */
+  isGrantWithinLease(call: StepCall): boolean {
+    return MIN_CLOCK_RATE * this.grant.openForMs <= this.options.stepLeaseMs(call);
+  }
+
+  /** Waits until the worker has applied a response with all present cancellations. Returns false after `signal`, or a lease. */
+  async confirmSignals(signal: AbortSignal | undefined): Promise<boolean> {
+    const { attachment } = this;
+    const before = this.#renewal.sequence;
+    const deadline = this.options.clock.now() + attachment.leaseMs;
+    while (this.#renewal.applied <= before) {
+      const last = this.#renewal;
+      attachment.requestRenewal();
+      const waitMs = deadline - this.options.clock.now();
+      if (!(await this.until(() => this.#renewal !== last, waitMs, signal))) return false;
+    }
+    return true;
   }
 
   /** Applies a renewal. The home can grant up to `forMs` milliseconds. Returns the tokens of the response, by shard. */
@@ -115,6 +135,7 @@ export class Worker {
     if (isShort || (hasLostStream && this.grant.token !== null))
       this.#shortGrantAt = this.options.clock.now();
     const tokens = this.grant.renew(request, isWanted ? forMs : 0);
+    this.#renewal = { sequence: request.sequence, applied: request.applied };
     this.#changed.wakeAll();
     return tokens;
   }
@@ -144,9 +165,9 @@ export class Worker {
     const { outbox, stateHandlers } = this.attachment;
     const { token, shard } = this.grant;
     const isFull = outbox.abandonedBytes(DeliveryKind.KEY) >= MAX_ABANDONED_BYTES;
-    if (token === null || !this.takesSteps || isFull) return SKIPPED;
-    const { key, data, id, attempt, from, callers, traceparent, tracestate, ownerToken, step } =
-      call;
+    if (token === null || !this.takesSteps || isFull || !this.isGrantWithinLease(call))
+      return SKIPPED;
+    const { key, data, id, attempt, from, callers, traceparent, tracestate, step } = call;
     const fields = {
       kind: DeliveryKind.KEY,
       key,
@@ -157,7 +178,7 @@ export class Worker {
       callers: this.scope === null ? callers : withOnlyKeysOf(stateHandlers.prefixes, callers),
       traceparent,
       tracestate,
-      ownerToken,
+      ownerToken: NO_FENCE,
       step,
       shard,
     };
@@ -165,14 +186,12 @@ export class Worker {
     const attempts = call.asAttempt === undefined ? 0 : 1;
     this.open.steps++;
     this.open.attempts += attempts;
-    const owner = this.options.reached(call.owner);
-    const remote = owner && { owner, signal };
-    if (remote) this.#unsignaled.add(remote);
+    this.#steps.set(call.run, { call, signal });
     const outcome = await outbox.deliver(
       { fields, deadline, signal, outlivesSender: false },
       token,
     );
-    if (remote) this.#unsignaled.delete(remote);
+    this.#steps.delete(call.run);
     const wasAlone = isAlone && (this.#openAtEnd ?? this.open.steps) === 1;
     this.open.steps--;
     this.open.attempts -= attempts;

@@ -150,7 +150,7 @@ test("a worker whose right is removed loses its stream and its steps, at its hom
   }
 });
 
-test("a scoped worker writes with its fence and calls another scope's actor, whose worker does not see the caller's key", async () => {
+test("a scoped worker writes with the fence of a lock and calls another scope's actor, whose worker does not see the caller's key", async () => {
   const { urls } = await startNodes(1);
   const [url] = urls;
   const { deliveries } = await startRawWorker(url, url);
@@ -160,9 +160,7 @@ test("a scoped worker writes with its fence and calls another scope's actor, who
       "mail/": {
         initial: {},
         async onMessage(_: unknown, __: Uint8Array, step: KeyStep<unknown>) {
-          const fence = mail.owned(step.key);
-          if (fence === null) throw new Error("the step has no fence");
-          await mail.put("mail/sent", "1", { fence });
+          await mail.withLock(step.key, (fence) => mail.put("mail/sent", "1", { fence }));
           await mail.sendToOwner("shop/1", "", { signal: step.signal });
         },
       },

@@ -13017,7 +13017,7 @@ type AttachRequest struct {
 	// True: Attach fails in neither case. The node serves the other handlers, and each of these once its prefix exists.
 	// Set it if no caller waits for the error. A node before 0.8.0 ignores it.
 	AllowsUnserved *bool `protobuf:"varint,3,opt,name=allows_unserved,json=allowsUnserved,proto3,oneof" json:"allows_unserved,omitempty"`
-	// Whether the client knows AttachResponse.is_worker and Delivery.owner_token.
+	// Whether the client knows AttachResponse.is_worker.
 	KnowsWorkers *bool `protobuf:"varint,4,opt,name=knows_workers,json=knowsWorkers,proto3,oneof" json:"knows_workers,omitempty"`
 	// Whether the process has been a worker before, and has lost that attachment. Otherwise a close within 3 s counts as a
 	// crash, since many programs close as they die.
@@ -13749,7 +13749,10 @@ type RenewAttachmentResponse struct {
 	// `host:port` of the leader's peer listener. Empty if the node knows no leader.
 	Leader string `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
 	// Problem and fix, while the node cannot serve some handlers of states. See AttachRequest.allows_unserved.
-	Unserved      *string `protobuf:"bytes,6,opt,name=unserved,proto3,oneof" json:"unserved,omitempty"`
+	Unserved *string `protobuf:"bytes,6,opt,name=unserved,proto3,oneof" json:"unserved,omitempty"`
+	// For a worker: the numbers of all canceled deliveries without a result, ascending. Abort their handlers before you
+	// extend the grant, and refuse such a delivery if it arrives later.
+	Canceled      []uint64 `protobuf:"varint,7,rep,packed,name=canceled,proto3" json:"canceled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13824,6 +13827,13 @@ func (x *RenewAttachmentResponse) GetUnserved() string {
 		return *x.Unserved
 	}
 	return ""
+}
+
+func (x *RenewAttachmentResponse) GetCanceled() []uint64 {
+	if x != nil {
+		return x.Canceled
+	}
+	return nil
 }
 
 // The leadership and shards of an attached process. Tokens are decimal microseconds since the epoch.
@@ -14169,7 +14179,8 @@ type Delivery struct {
 	// Present for a stream, whose `kind` says whether it goes to the leader or to all members. It has no `data` and no
 	// timeout.
 	Stream *DeliveredStream `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
-	// For a worker: the fencing token with which the key's owner holds the key's shard. Fenced writes of the step use it.
+	// Ignore this field: a worker's step has no fence. A client of 0.11.0 takes it for a fencing token, so it has a text
+	// that no database accepts as one.
 	OwnerToken    *string `protobuf:"bytes,16,opt,name=owner_token,json=ownerToken,proto3,oneof" json:"owner_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -17496,7 +17507,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n" +
 	"\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n" +
-	"\x14leader_keeps_failing\x18\x04 \x01(\bR\x12leaderKeepsFailing\"\xc0\x02\n" +
+	"\x14leader_keeps_failing\x18\x04 \x01(\bR\x12leaderKeepsFailing\"\xdc\x02\n" +
 	"\x17RenewAttachmentResponse\x12'\n" +
 	"\x04held\x18\x01 \x01(\v2\x13.hedgerow.v1.GrantsR\x04held\x12<\n" +
 	"\fleader_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vleaderLease\x12<\n" +
@@ -17504,7 +17515,8 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vrenew_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"renewAfter\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n" +
-	"\bunserved\x18\x06 \x01(\tH\x00R\bunserved\x88\x01\x01B\v\n" +
+	"\bunserved\x18\x06 \x01(\tH\x00R\bunserved\x88\x01\x01\x12\x1a\n" +
+	"\bcanceled\x18\a \x03(\x04R\bcanceledB\v\n" +
 	"\t_unserved\"\xb4\x01\n" +
 	"\x06Grants\x12!\n" +
 	"\fleader_token\x18\x01 \x01(\tR\vleaderToken\x12G\n" +

@@ -7966,7 +7966,7 @@ type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
      */
     allowsUnserved?: boolean | undefined;
     /**
-     * Whether the client knows AttachResponse.is_worker and Delivery.owner_token.
+     * Whether the client knows AttachResponse.is_worker.
      *
      * @generated from field: optional bool knows_workers = 4;
      */
@@ -8344,6 +8344,13 @@ type RenewAttachmentResponse = Message<"hedgerow.v1.RenewAttachmentResponse"> & 
      * @generated from field: optional string unserved = 6;
      */
     unserved?: string | undefined;
+    /**
+     * For a worker: the numbers of all canceled deliveries without a result, ascending. Abort their handlers before you
+     * extend the grant, and refuse such a delivery if it arrives later.
+     *
+     * @generated from field: repeated uint64 canceled = 7;
+     */
+    canceled: bigint[];
 };
 /**
  * Describes the message hedgerow.v1.RenewAttachmentResponse.
@@ -8601,7 +8608,8 @@ type Delivery = Message<"hedgerow.v1.Delivery"> & {
      */
     stream?: DeliveredStream | undefined;
     /**
-     * For a worker: the fencing token with which the key's owner holds the key's shard. Fenced writes of the step use it.
+     * Ignore this field: a worker's step has no fence. A client of 0.11.0 takes it for a fencing token, so it has a text
+     * that no database accepts as one.
      *
      * @generated from field: optional string owner_token = 16;
      */
@@ -10989,8 +10997,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  * No handler runs before this call has returned.
  *
  * Nodes with `--workers` may be behind a load balancer. The process is then a worker, which runs only `actors` and
- * `keyStates`. Other handlers and `whileLeader`, `whileOwner` and `observeOwned` throw `not_supported`, and so does
- * `owned` outside a step of its key.
+ * `keyStates`. Other handlers and `whileLeader`, `whileOwner`, `observeOwned` and `owned` throw `not_supported`.
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.

@@ -9,7 +9,7 @@ import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
 import { MemberObservers } from "../../portable/member-observers.ts";
-import { needsSidecarError } from "../../portable/needs-sidecar.ts";
+import { needsSidecarError, noFenceError } from "../../portable/needs-sidecar.ts";
 import { OwnedObservers } from "../../portable/owned-observers.ts";
 import type { ProgramWaits } from "../../portable/program-waits.ts";
 import type { ProgramWork } from "../../portable/program-work.ts";
@@ -165,13 +165,8 @@ export class AttachedMember {
 
   owned(key: string): OwnedKey | null {
     checkKey(key);
-    const { node } = this;
-    if (node?.isWorker) {
-      const owned = this.#deliveries.ownedByStep(key, node.shardLockPrefix + this.#shardOf(key));
-      if (owned !== undefined) return owned;
-      this.#checkRole("owned, outside a step of that key,", "owns");
-      return null;
-    }
+    // Also in the background: after null, a step would skip its write and succeed.
+    if (this.node?.isWorker) throw noFenceError();
     this.#checkRole("owned", "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));

@@ -22,6 +22,8 @@ export interface AttachmentRenewerOptions {
   readonly blocks: BlockMeter;
   readonly roles: () => RenewalRoles;
   readonly taskFailures: () => RenewalFailures;
+  /** Called before a response extends the grants, with all deliveries that the node has canceled and still awaits. */
+  readonly onCanceled: (numbers: readonly bigint[]) => void;
   /** Called after each applied response. `unserved` is empty if the node serves all handlers of states. */
   readonly onRenewed: (unserved: string) => void;
 }
@@ -74,7 +76,7 @@ export class AttachmentRenewer {
   }
 
   async #renew(): Promise<void> {
-    const { clock, link, grants, roles, taskFailures, onRenewed } = this.options;
+    const { clock, link, grants, roles, taskFailures, onCanceled, onRenewed } = this.options;
     const { id: attachment, leaseMs, signal, worker } = link;
     if (worker !== null && clock.now() >= this.#renewedAt + UNRENEWED_LEASES * leaseMs)
       return link.onFailure("renewAttachment", notRenewedError());
@@ -90,7 +92,9 @@ export class AttachmentRenewer {
         timeoutMs: leaseMs / 2,
         signal,
       });
-      if (signal.aborted || !grants.apply(sequence, sentAt, response)) return;
+      if (signal.aborted || sequence <= this.#applied) return;
+      onCanceled(response.canceled);
+      grants.apply(sequence, sentAt, response);
       this.#applied = sequence;
       this.#leader = response.leader;
       this.#renewedAt = sentAt;

@@ -53,6 +53,8 @@ export class ClientAttachment {
   readonly #streamEnd = new AbortController();
   /** The deliveries without a result by number. */
   readonly #open = new Map<bigint, Operation>();
+  /** The deliveries that the newest renewal has canceled. A stream may still bring them. */
+  #canceled: ReadonlySet<bigint> = new Set();
   #received = 0n;
   #isWatching = false;
 
@@ -95,6 +97,10 @@ export class ClientAttachment {
       roles,
       taskFailures,
       onRenewed,
+      onCanceled: (numbers) => {
+        this.#canceled = new Set(numbers);
+        this.#cancel(numbers);
+      },
     });
     this.#blocks = blocks;
     this.#link = link;
@@ -207,7 +213,11 @@ export class ClientAttachment {
     for (const delivery of deliveries) {
       if (delivery.number > this.#received) void this.#deliver(delivery);
     }
-    for (const number of canceled) {
+    this.#cancel(canceled);
+  }
+
+  #cancel(numbers: readonly bigint[]): void {
+    for (const number of numbers) {
       this.#open.get(number)?.cancel(new HedgerowError("canceled", "the sender no longer waits"));
     }
   }
@@ -217,7 +227,7 @@ export class ClientAttachment {
     const { number, kind, shard, token } = delivery;
     const timeoutMs = delivery.stream === undefined ? delivery.timeoutMs : Infinity;
     const held = this.grants.held(kind === DeliveryKind.KEY ? shard : LEADERSHIP);
-    const grant = held?.token === token ? held : null;
+    const grant = held?.token === token && !this.#canceled.has(number) ? held : null;
     using operation = new Operation(runtime.clock, "handler", {}, timeoutMs, grant?.signal);
     this.#received = number;
     this.#open.set(number, operation);

@@ -7,7 +7,7 @@ import type { OwnedKey } from "../../api/owners.ts";
 import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { HedgerowError, messageOf, type Rejected, rejectionIn } from "../../errors.ts";
+import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
 import {
   type Delivery,
   DeliveryKind,
@@ -66,8 +66,6 @@ interface HandlerRun {
   readonly runner: DeliveryRunner;
   readonly open: OpenDelivery;
   hasEnded: boolean;
-  /** Whether `ownedByStep` has returned the step's fence. */
-  hasFence: boolean;
 }
 
 /** All runners share it. Before Node 24, each further context would slow every promise of the process. */
@@ -91,8 +89,6 @@ const REFUSED: HandlerResult = { result: { case: "refused", value: true } };
  */
 export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
-  /** The running steps of a worker by key. */
-  readonly #workerSteps = new Map<string, HandlerRun>();
   readonly #handling = new CallGate();
   readonly #pacer: HandlerPacer;
   #isStopped = false;
@@ -113,28 +109,6 @@ export class DeliveryRunner {
     return run?.runner === this && !run.hasEnded ? run.open.delivery.callers : undefined;
   }
 
-  /**
-   * The fence of the key's owner, while this worker runs a step of the key. `lockName` names the key's shard. Returns null
-   * if the step's signal has aborted, and undefined without a step.
-   */
-  ownedByStep(key: string, lockName: string): OwnedKey | null | undefined {
-    const run = this.#workerSteps.get(key);
-    if (run === undefined) return undefined;
-    const { delivery, grant, operation } = run.open;
-    const signal = checkOnRead(operation.signal, () => grant?.signal.aborted);
-    if (signal.aborted) return null;
-    run.hasFence = true;
-    return {
-      key,
-      name: lockName,
-      token: delivery.ownerToken ?? "",
-      signal,
-      get heldForMs() {
-        return signal.aborted ? 0 : Math.min(grant?.heldForMs ?? 0, operation.remainingMs());
-      },
-    };
-  }
-
   /** Refuses all deliveries whose handlers have not begun. Returns null if none runs; else waits up to `boundMs` for their end. */
   drain(clock: Clock, boundMs: number): Promise<void> | null {
     this.#isStopped = true;
@@ -145,7 +119,7 @@ export class DeliveryRunner {
   async run(open: OpenDelivery): Promise<HandlerResult> {
     const { delivery, grant, operation, maxReplyBytes } = open;
     const { kind, key, callers, step, stream } = delivery;
-    const run: HandlerRun = { runner: this, open, hasEnded: false, hasFence: false };
+    const run: HandlerRun = { runner: this, open, hasEnded: false };
     const handle = this.#handlerOf(open, run);
     if (handle === undefined) return REFUSED;
     using turn = await this.#turnOf(kind === DeliveryKind.KEY ? key : null, operation);
@@ -157,7 +131,6 @@ export class DeliveryRunner {
       const begin = () => inProgramTrace(delivery, handle);
       const returned = await this.#pacer.run(isAttempt(step) ? step.prefix : null, () => {
         if (this.#isStopped || !isWanted(open)) return REFUSED;
-        if (delivery.ownerToken) this.#workerSteps.set(key, run);
         return callers === "" ? begin() : RUNNING.run(run, begin);
       });
       if (returned === REFUSED) return REFUSED;
@@ -171,8 +144,6 @@ export class DeliveryRunner {
       return failureResult(error);
     } finally {
       run.hasEnded = true;
-      if (delivery.ownerToken) this.#workerSteps.delete(key);
-      if (run.hasFence) operation.cancel(new HedgerowError("moved", "the worker's step has ended"));
       for (const leave of leaves) leave?.();
     }
   }

@@ -8,6 +8,9 @@ const worker = (attachment = "first") => ({
   message: { ...ATTACHMENT, attachment, lease: "12s", shards: 4, runsSteps: true, isWorker: true },
 });
 const GRANT = listing({}, { held: { shardTokens: { 4: "1" } } });
+const canceling = (number: number) =>
+  listing({}, { held: { shardTokens: { 4: "1" } }, canceled: [String(number)] });
+const RENEW_NOW = { message: { renewNow: true }, next: "nothing" } as const;
 const OPEN = { message: { members: [{ address: "10.0.0.1:8080" }] }, next: "nothing" } as const;
 const WATCH = { request: "WatchAttachment" } as const;
 const FINISH = { request: "FinishDeliveries" } as const;
@@ -79,22 +82,43 @@ const STEPS: Case[] = [
     ],
   },
   {
-    name: "in a step, owned gives the fence of the key's own shard, with its owner's token",
+    name: "a step that asks for a fence fails with the fix, writes nothing, and costs no grant",
     steps: [
       working(),
       deliver(step("fence")),
-      { request: "Put", with: { fence: { name: "shard/2", token: "700" } }, respond: WRITTEN },
-      finished({ failure: null }),
-      NO_WARNING,
+      finished({ failure: { containing: ["has no fence", "take a lock"] }, wasInterrupted: false }),
+      [deliver(step("show"), 2), finished(reply("games/7 1 none 0"), 2)],
     ],
   },
   {
-    name: "a fenced write fails its step, and the worker keeps its grant",
+    name: "in the background, too, a step that asks for a fence fails",
+    steps: [
+      NODES,
+      { call: "attach", keyStates: ["games/"], background: true, returns: null },
+      [{ ...WATCH, as: "stream", respond: OPEN }, { passMs: 100 }],
+      [deliver(step("fence")), finished({ failure: { containing: ["has no fence"] } })],
+    ],
+  },
+  {
+    name: "a renewal's response cancels a step without the stream, and the worker keeps its grant",
     steps: [
       working(),
-      deliver(step("fence")),
-      { request: "Put", respond: { error: "fenced" } },
-      finished({ failure: { containing: ["fenced"] }, wasInterrupted: false }),
+      deliver(step("wait")),
+      [{ passMs: 100 }, { respondTo: "stream", respond: RENEW_NOW }],
+      { ...RENEWAL, respond: canceling(1) },
+      { ...finished({ wasInterrupted: false }), afterMs: { min: 0, max: 20 } },
+    ],
+  },
+  {
+    name: "a step that arrives after a renewal's response has canceled it is refused, and the next one runs",
+    steps: [
+      working(),
+      [
+        { respondTo: "stream", respond: RENEW_NOW },
+        { ...RENEWAL, respond: canceling(1) },
+      ],
+      { passMs: 100 },
+      [deliver(step("add")), finished({ refused: true })],
       [deliver(step("show"), 2), finished(reply("games/7 1 none 0"), 2)],
     ],
   },
@@ -137,7 +161,10 @@ const REFUSALS: Case[] = [
       [{ call: "whileLeader", isRefused: true }, NEEDS_SIDECAR],
       [{ call: "whileOwner", key: "games/7", isRefused: true }, NEEDS_SIDECAR],
       [{ call: "observeOwned", key: "games/7" }, NEEDS_SIDECAR],
-      [{ call: "owned", key: "games/7", isRefused: true }, NEEDS_SIDECAR],
+      [
+        { call: "owned", key: "games/7", isRefused: true },
+        { ...NEEDS_SIDECAR, saying: "has no fence" },
+      ],
       { call: "isLeader", returns: false },
       [{ call: "get", key: "k" }, { request: "Get", respond: found("v") }, { returns: "v" }],
       [deliver(step("add"), 2), finished({ failure: null }, 2)],

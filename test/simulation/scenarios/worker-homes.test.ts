@@ -117,6 +117,53 @@ test.each([
   expect(signalLeadMs(fault)).toBeGreaterThan(0);
 });
 
+/** Faults after which the key's next step may begin, although the first one has no result. */
+const NEXT_STEP_FAULTS = {
+  "its owner pauses": pauseOwner,
+  "its owner is killed, and restarts at once"({ cluster, owner }: HomeStory) {
+    cluster.crash(owner);
+    cluster.restart(owner);
+  },
+  "its owner stops": ({ cluster, owner }: HomeStory) => cluster.stop(owner),
+  "its key moves": ({ owner }: HomeStory) => void owner.core.owners.participate(false),
+  "its owner gives up its session": ({ owner }: HomeStory) => {
+    void owner.core.owners.participate(false);
+    owner.core.owners.shardHolder.abandonShards();
+  },
+  "its owner loses its home": (story: HomeStory) => story.cutOffHome(story.owner),
+};
+const WORKER_LINK_FAULTS = {
+  "a proxy holds back all streams"({ worker }: HomeStory) {
+    worker.link.stallStreams(60_000);
+  },
+  "the worker is cut off"({ worker: { link } }: HomeStory) {
+    link.responses = { ...link.responses, loss: 1 };
+  },
+};
+
+/** The minimum of `signalLeadMs` with both faults, over the phases of the renewals. */
+function minSignalLeadMs(
+  fault: keyof typeof NEXT_STEP_FAULTS,
+  linkFault: keyof typeof WORKER_LINK_FAULTS,
+): number {
+  const leads = [0, 450, 1_100].map((phaseMs) =>
+    signalLeadMs((story) => {
+      story.pass(phaseMs);
+      WORKER_LINK_FAULTS[linkFault](story);
+      NEXT_STEP_FAULTS[fault](story);
+      for (let ms = 100; ms < 8_000; ms += 400)
+        story.cluster.scheduler.after(ms, () => void story.call(600).catch(() => {}));
+    }, 5_000),
+  );
+  return Math.min(...leads);
+}
+
+for (const fault of Object.keys(NEXT_STEP_FAULTS) as (keyof typeof NEXT_STEP_FAULTS)[])
+  test.each(Object.keys(WORKER_LINK_FAULTS) as (keyof typeof WORKER_LINK_FAULTS)[])(
+    `if ${fault} while %s, a step gets its signal before the key's next step`,
+    (linkFault) => expect(minSignalLeadMs(fault, linkFault)).toBeGreaterThan(0),
+  );
+
 test("if a home is cut off from the owner and from the node that passes on the stream, but gets the renewals, the signal still comes first", () => {
   const isolateHome = ({ cluster, home, sender, worker }: HomeStory) => {
     Object.assign(worker.route, { via: home, stream: sender });

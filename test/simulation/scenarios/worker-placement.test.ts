@@ -115,10 +115,10 @@ describe("an ordinary cluster", () => {
     const { markAsHome } = ShardHolder.prototype;
     using _ = spyOn(ShardHolder.prototype, "markAsHome").mockImplementation(function (
       this: ShardHolder,
-      { hasWorker, onSessions },
+      { onSessions, ...rest },
     ) {
       markAsHome.call(this, {
-        hasWorker,
+        ...rest,
         onSessions: (others) => {
           for (const heartbeatId of ["1", "2", "3"])
             onSessions(others.map((session) => ({ ...session, heartbeatId })));

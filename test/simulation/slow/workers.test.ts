@@ -1,6 +1,5 @@
 // Actors on workers behind a balancer, with the workloads and checkers of states.test.ts, ledgers.test.ts and
-// troubled-alarms.test.ts. The simulated store has no inbox, so no call is queued. Promise 18 is not checked in the seeds in
-// which several nodes and links have faults at the same time.
+// troubled-alarms.test.ts. The simulated store has no inbox, so no call is queued.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { expectFound } from "../control.ts";
 import { cleanRun, testSeeds } from "../seeds.ts";

@@ -21,7 +21,7 @@ function partition(isOneWay: boolean): NodeFault {
   };
 }
 
-/** The faults after which promise 18 holds if they come one at a time. Each name follows "the node". */
+/** Each name follows "the node". */
 export const NODE_FAULTS = {
   "is killed"(cluster, victim) {
     cluster.crash(victim);

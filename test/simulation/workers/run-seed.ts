@@ -74,11 +74,9 @@ export function runWorkerSeed(seed: number, faultsMs = 20_000): WorkerRun {
   scheduler.runUntilDone(scheduler.now + RECOVERY_MS, () => watchers.behind().length === 0);
   const { messages } = workload;
   const history = { ends: last.readEnds(), runs: handlers.runs, messages, commits: table.commits };
-  // Two faults together may delay a signal beyond the key's move.
-  const overlaps = fleet.overlaps.violations.filter((each) => mix !== "all" || !/^18/.test(each));
   const violations = [
     ...stepViolations(history),
-    ...overlaps,
+    ...fleet.overlaps.violations,
     ...(hasMoved ? ["a fault of a worker has moved a shard or the leadership"] : []),
     ...[table, watchers, workload, world.observer].flatMap((checker) => checker.violations),
     ...watchers.behind(),

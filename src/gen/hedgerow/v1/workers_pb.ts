@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/workers.proto.
  */
 export const file_hedgerow_v1_workers: GenFile = /*@__PURE__*/
-  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIosBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCCJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByK5AgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQiXgoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0ivwEKD1J1blN0ZXBSZXNwb25zZRIkCgNlbmQYASABKA4yFy5oZWRnZXJvdy52MS5SdW5TdGVwRW5kEg0KBXJlcGx5GAIgASgMEicKBmNoYW5nZRgDIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2USKQoJcmVqZWN0aW9uGAQgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEg8KB2ZhaWx1cmUYBSABKAkSEgoKbWF5X3J1bl9tcxgGIAEoASIgChFDYW5jZWxTdGVwUmVxdWVzdBILCgNydW4YASABKAkiJgoSQ2FuY2VsU3RlcFJlc3BvbnNlEhAKCGlzX2tub3duGAEgASgIIi0KC1dvcmtlclNjb3BlEgwKBG5hbWUYASABKAkSEAoIcHJlZml4ZXMYAiADKAki3AEKGEZvcndhcmRXb3JrZXJDYWxsUmVxdWVzdBI0CgdyZW5ld2FsGAEgASgLMiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBI1CgdyZXN1bHRzGAIgASgLMiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QSKgoGZGV0YWNoGAMgASgLMhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBInCgVzY29wZRgEIAEoCzIYLmhlZGdlcm93LnYxLldvcmtlclNjb3BlIlIKGUZvcndhcmRXb3JrZXJDYWxsUmVzcG9uc2USNQoHcmVuZXdhbBgBIAEoCzIkLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlIoABChNGb3J3YXJkV29ya2VyU3RyZWFtEjIKBXdhdGNoGAEgASgLMiMuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVxdWVzdBInCgVzY29wZRgCIAEoCzIYLmhlZGdlcm93LnYxLldvcmtlclNjb3BlEgwKBG5vZGUYAyABKAkqgAIKClJ1blN0ZXBFbmQSHAoYUlVOX1NURVBfRU5EX1VOU1BFQ0lGSUVEEAASGQoVUlVOX1NURVBfRU5EX1JFSkVDVEVEEAESFwoTUlVOX1NURVBfRU5EX0ZBSUxFRBACEhgKFFJVTl9TVEVQX0VORF9TS0lQUEVEEAMSFQoRUlVOX1NURVBfRU5EX0JVU1kQBBIcChhSVU5fU1RFUF9FTkRfSU5URVJSVVBURUQQBRIXChNSVU5fU1RFUF9FTkRfTEFQU0VEEAYSGAoUUlVOX1NURVBfRU5EX0NSQVNIRUQQBxIeChpSVU5fU1RFUF9FTkRfQ1JBU0hFRF9BTE9ORRAIMtoCCg1Xb3JrZXJTZXJ2aWNlElAKC1N5bmNXb3JrZXJzEh8uaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuU3luY1dvcmtlcnNSZXNwb25zZRJECgdSdW5TdGVwEhsuaGVkZ2Vyb3cudjEuUnVuU3RlcFJlcXVlc3QaHC5oZWRnZXJvdy52MS5SdW5TdGVwUmVzcG9uc2USTQoKQ2FuY2VsU3RlcBIeLmhlZGdlcm93LnYxLkNhbmNlbFN0ZXBSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsU3RlcFJlc3BvbnNlEmIKEUZvcndhcmRXb3JrZXJDYWxsEiUuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIrkBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCBIsCgtzdGVwX2xlYXNlcxgEIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBMZWFzZXMiWgoKU3RlcExlYXNlcxIQCghsZWFzZV9tcxgBIAEoARISCgpydW5fcHJlZml4GAIgASgJEhQKDGF3YWl0ZWRfcnVucxgDIAMoARIQCghuZXh0X3J1bhgEIAEoASJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByK5AgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQiXgoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0ivwEKD1J1blN0ZXBSZXNwb25zZRIkCgNlbmQYASABKA4yFy5oZWRnZXJvdy52MS5SdW5TdGVwRW5kEg0KBXJlcGx5GAIgASgMEicKBmNoYW5nZRgDIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2USKQoJcmVqZWN0aW9uGAQgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEg8KB2ZhaWx1cmUYBSABKAkSEgoKbWF5X3J1bl9tcxgGIAEoASI3ChFDYW5jZWxTdGVwUmVxdWVzdBILCgNydW4YASABKAkSFQoNYXdhaXRzX3NpZ25hbBgCIAEoCCImChJDYW5jZWxTdGVwUmVzcG9uc2USEAoIaXNfa25vd24YASABKAgiLQoLV29ya2VyU2NvcGUSDAoEbmFtZRgBIAEoCRIQCghwcmVmaXhlcxgCIAMoCSLcAQoYRm9yd2FyZFdvcmtlckNhbGxSZXF1ZXN0EjQKB3JlbmV3YWwYASABKAsyIy5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EjUKB3Jlc3VsdHMYAiABKAsyJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBIqCgZkZXRhY2gYAyABKAsyGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0EicKBXNjb3BlGAQgASgLMhguaGVkZ2Vyb3cudjEuV29ya2VyU2NvcGUiUgoZRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZRI1CgdyZW5ld2FsGAEgASgLMiQuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVzcG9uc2UigAEKE0ZvcndhcmRXb3JrZXJTdHJlYW0SMgoFd2F0Y2gYASABKAsyIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EicKBXNjb3BlGAIgASgLMhguaGVkZ2Vyb3cudjEuV29ya2VyU2NvcGUSDAoEbm9kZRgDIAEoCSqAAgoKUnVuU3RlcEVuZBIcChhSVU5fU1RFUF9FTkRfVU5TUEVDSUZJRUQQABIZChVSVU5fU1RFUF9FTkRfUkVKRUNURUQQARIXChNSVU5fU1RFUF9FTkRfRkFJTEVEEAISGAoUUlVOX1NURVBfRU5EX1NLSVBQRUQQAxIVChFSVU5fU1RFUF9FTkRfQlVTWRAEEhwKGFJVTl9TVEVQX0VORF9JTlRFUlJVUFRFRBAFEhcKE1JVTl9TVEVQX0VORF9MQVBTRUQQBhIYChRSVU5fU1RFUF9FTkRfQ1JBU0hFRBAHEh4KGlJVTl9TVEVQX0VORF9DUkFTSEVEX0FMT05FEAgy2gIKDVdvcmtlclNlcnZpY2USUAoLU3luY1dvcmtlcnMSHy5oZWRnZXJvdy52MS5TeW5jV29ya2Vyc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5TeW5jV29ya2Vyc1Jlc3BvbnNlEkQKB1J1blN0ZXASGy5oZWRnZXJvdy52MS5SdW5TdGVwUmVxdWVzdBocLmhlZGdlcm93LnYxLlJ1blN0ZXBSZXNwb25zZRJNCgpDYW5jZWxTdGVwEh4uaGVkZ2Vyb3cudjEuQ2FuY2VsU3RlcFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DYW5jZWxTdGVwUmVzcG9uc2USYgoRRm9yd2FyZFdvcmtlckNhbGwSJS5oZWRnZXJvdy52MS5Gb3J3YXJkV29ya2VyQ2FsbFJlcXVlc3QaJi5oZWRnZXJvdy52MS5Gb3J3YXJkV29ya2VyQ2FsbFJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 
 /**
  * Names one state of a node's list of workers.
@@ -100,6 +100,13 @@ export type SyncWorkersResponse = Message<"hedgerow.v1.SyncWorkersResponse"> & {
    * @generated from field: bool has_lost_caller = 3;
    */
   hasLostCaller: boolean;
+
+  /**
+   * Absent in 0.11.0.
+   *
+   * @generated from field: hedgerow.v1.StepLeases step_leases = 4;
+   */
+  stepLeases?: StepLeases | undefined;
 };
 
 /**
@@ -108,6 +115,49 @@ export type SyncWorkersResponse = Message<"hedgerow.v1.SyncWorkersResponse"> & {
  */
 export const SyncWorkersResponseSchema: GenMessage<SyncWorkersResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_workers, 2);
+
+/**
+ * Renews the leases of the steps that the responding node sends to the caller. No later step of a key begins, at any
+ * node, before such a lease has ended or the step has had its signal.
+ *
+ * @generated from message hedgerow.v1.StepLeases
+ */
+export type StepLeases = Message<"hedgerow.v1.StepLeases"> & {
+  /**
+   * The leases last for this many milliseconds from when the caller sent its request.
+   *
+   * @generated from field: double lease_ms = 1;
+   */
+  leaseMs: number;
+
+  /**
+   * Each RunStepRequest.run of this node is this text and a number.
+   *
+   * @generated from field: string run_prefix = 2;
+   */
+  runPrefix: string;
+
+  /**
+   * The numbers of the sent steps that the node still awaits from the caller.
+   *
+   * @generated from field: repeated double awaited_runs = 3;
+   */
+  awaitedRuns: number[];
+
+  /**
+   * The steps with this number or a greater one have the lease, too.
+   *
+   * @generated from field: double next_run = 4;
+   */
+  nextRun: number;
+};
+
+/**
+ * Describes the message hedgerow.v1.StepLeases.
+ * Use `create(StepLeasesSchema)` to create a new message.
+ */
+export const StepLeasesSchema: GenMessage<StepLeases> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_workers, 3);
 
 /**
  * Workers of one home that have equal handlers.
@@ -133,7 +183,7 @@ export type ListedWorkers = Message<"hedgerow.v1.ListedWorkers"> & {
  * Use `create(ListedWorkersSchema)` to create a new message.
  */
 export const ListedWorkersSchema: GenMessage<ListedWorkers> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 3);
+  messageDesc(file_hedgerow_v1_workers, 4);
 
 /**
  * @generated from message hedgerow.v1.RunStepRequest
@@ -232,7 +282,7 @@ export type RunStepRequest = Message<"hedgerow.v1.RunStepRequest"> & {
  * Use `create(RunStepRequestSchema)` to create a new message.
  */
 export const RunStepRequestSchema: GenMessage<RunStepRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 4);
+  messageDesc(file_hedgerow_v1_workers, 5);
 
 /**
  * How an alarm or queued call gets its place in a worker.
@@ -274,7 +324,7 @@ export type StepAttempt = Message<"hedgerow.v1.StepAttempt"> & {
  * Use `create(StepAttemptSchema)` to create a new message.
  */
 export const StepAttemptSchema: GenMessage<StepAttempt> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 5);
+  messageDesc(file_hedgerow_v1_workers, 6);
 
 /**
  * @generated from message hedgerow.v1.RunStepResponse
@@ -322,7 +372,7 @@ export type RunStepResponse = Message<"hedgerow.v1.RunStepResponse"> & {
  * Use `create(RunStepResponseSchema)` to create a new message.
  */
 export const RunStepResponseSchema: GenMessage<RunStepResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 6);
+  messageDesc(file_hedgerow_v1_workers, 7);
 
 /**
  * @generated from message hedgerow.v1.CancelStepRequest
@@ -334,6 +384,13 @@ export type CancelStepRequest = Message<"hedgerow.v1.CancelStepRequest"> & {
    * @generated from field: string run = 1;
    */
   run: string;
+
+  /**
+   * Whether the response must wait until the worker has confirmed the signal. 0.11.0 ignores this field.
+   *
+   * @generated from field: bool awaits_signal = 2;
+   */
+  awaitsSignal: boolean;
 };
 
 /**
@@ -341,14 +398,14 @@ export type CancelStepRequest = Message<"hedgerow.v1.CancelStepRequest"> & {
  * Use `create(CancelStepRequestSchema)` to create a new message.
  */
 export const CancelStepRequestSchema: GenMessage<CancelStepRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 7);
+  messageDesc(file_hedgerow_v1_workers, 8);
 
 /**
  * @generated from message hedgerow.v1.CancelStepResponse
  */
 export type CancelStepResponse = Message<"hedgerow.v1.CancelStepResponse"> & {
   /**
-   * False: the step has ended, or its request has not arrived yet.
+   * False: the step has ended, its request has not arrived yet, or the worker has not confirmed an awaited signal.
    *
    * @generated from field: bool is_known = 1;
    */
@@ -360,7 +417,7 @@ export type CancelStepResponse = Message<"hedgerow.v1.CancelStepResponse"> & {
  * Use `create(CancelStepResponseSchema)` to create a new message.
  */
 export const CancelStepResponseSchema: GenMessage<CancelStepResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 8);
+  messageDesc(file_hedgerow_v1_workers, 9);
 
 /**
  * The scope of a worker's token, as the called node has checked it.
@@ -386,7 +443,7 @@ export type WorkerScope = Message<"hedgerow.v1.WorkerScope"> & {
  * Use `create(WorkerScopeSchema)` to create a new message.
  */
 export const WorkerScopeSchema: GenMessage<WorkerScope> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 9);
+  messageDesc(file_hedgerow_v1_workers, 10);
 
 /**
  * Has exactly one of the calls.
@@ -422,7 +479,7 @@ export type ForwardWorkerCallRequest = Message<"hedgerow.v1.ForwardWorkerCallReq
  * Use `create(ForwardWorkerCallRequestSchema)` to create a new message.
  */
 export const ForwardWorkerCallRequestSchema: GenMessage<ForwardWorkerCallRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 10);
+  messageDesc(file_hedgerow_v1_workers, 11);
 
 /**
  * @generated from message hedgerow.v1.ForwardWorkerCallResponse
@@ -441,7 +498,7 @@ export type ForwardWorkerCallResponse = Message<"hedgerow.v1.ForwardWorkerCallRe
  * Use `create(ForwardWorkerCallResponseSchema)` to create a new message.
  */
 export const ForwardWorkerCallResponseSchema: GenMessage<ForwardWorkerCallResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 11);
+  messageDesc(file_hedgerow_v1_workers, 12);
 
 /**
  * Opens a worker's stream at its home.
@@ -474,7 +531,7 @@ export type ForwardWorkerStream = Message<"hedgerow.v1.ForwardWorkerStream"> & {
  * Use `create(ForwardWorkerStreamSchema)` to create a new message.
  */
 export const ForwardWorkerStreamSchema: GenMessage<ForwardWorkerStream> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 12);
+  messageDesc(file_hedgerow_v1_workers, 13);
 
 /**
  * How a step has ended, unless its handler has returned.

@@ -44,6 +44,7 @@ class AttachmentListener(Protocol):
     def on_members(self, members: Sequence[pb.MemberStatus]) -> None: ...
     async def on_stream_open(self) -> None: ...
     def on_deliveries(self, attachment: "Attachment", response: pb.WatchAttachmentResponse) -> None: ...
+    def on_canceled(self, attachment: "Attachment", numbers: Sequence[int]) -> None: ...
     def on_gap(self) -> None: ...
     def on_error(self, call: AttachmentCall, error: HedgerowError) -> None: ...
     def on_renewed(self, unserved: str) -> None: ...
@@ -64,6 +65,8 @@ class Attachment:
         self.lease = node.lease.to_seconds() if node.lease else 0.0
         self.ended = Signal()
         self.is_stream_open = False
+        self.canceled: frozenset[int] = frozenset()
+        """The deliveries that the newest renewal has canceled. A stream may still bring them."""
         self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.blocks)
         self.results = ResultSender(
             self._send_results, partial(self._on_error, "finish"), partial(retries.is_searching, "finish")
@@ -172,6 +175,9 @@ class Attachment:
                 if self._retries.is_searching("renew"):
                     self._start(self._renew_after_pause(request.sequence))
             return
+        if request.sequence > self.grants.applied:  # the extended grant does not cover these deliveries
+            self.canceled = frozenset(response.canceled)
+            self._listener.on_canceled(self, response.canceled)
         if self.grants.apply(request.sequence, sent_at, response):
             self._leader, self._renewed_at = response.leader, sent_at
             if response.renew_after is not None:

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Mapping
 from functools import partial
-from weakref import WeakSet
 
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -48,10 +47,6 @@ class Dispatcher:
         """The calls of each key, in order. The first has the key's turn."""
         self._unannounced: set[HandlerCall] = set()
         """Calls that have their turn, and wait for the observers of their grant."""
-        self._worker_steps: dict[str, HandlerCall] = {}
-        """The step of a worker that has its key's turn, by key."""
-        self._fenced: WeakSet[HandlerCall] = WeakSet()
-        """The steps whose `lost` is that of a fence. It must be set at their end."""
         self._is_closed = False
 
     def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
@@ -59,7 +54,7 @@ class Dispatcher:
         handler = None if self._is_closed else self._handler_of(delivery)
         if kind != pb.DeliveryKind.BROADCAST:
             grant = attachment.grants.get(delivery.shard if kind == pb.DeliveryKind.KEY else LEADERSHIP)
-            if grant is None or grant.token != delivery.token:
+            if grant is None or grant.token != delivery.token or delivery.number in attachment.canceled:
                 handler = None
         if handler is None:
             attachment.results.add(delivery.number, Refusal())
@@ -77,13 +72,6 @@ class Dispatcher:
     def cancel(self, attachment: Attachment, number: int) -> None:
         if call := self._calls.get((attachment, number)):
             call.abort(HedgerowError("canceled", "the sender no longer waits"))
-
-    def use_as_fence(self, key: str) -> HandlerCall | None:
-        """Returns the step of the key that this worker runs. Any thread may call it."""
-        if (call := self._worker_steps.get(key)) is None:
-            return None
-        self._fenced.add(call)
-        return call if call.has_started and not call.has_ended else None
 
     def start_announced(self) -> None:
         """Called when the observers have learned of new grants."""
@@ -115,8 +103,6 @@ class Dispatcher:
         if call.grant is not None and not call.grant.announced.is_set():
             self._unannounced.add(call)
         else:
-            if call.delivery.owner_token:
-                self._worker_steps[call.delivery.key] = call
             invoke = partial(call.invoke, self._runner.event_of(call.lost))
             call.cancel = self._runner.start(invoke, partial(self._finish, call), call.kind, call.max_wait)
 
@@ -136,10 +122,6 @@ class Dispatcher:
         call.finish(reply, error)
         if self.logs_discards:
             call.warn_if_discarded(reply)
-        if self._worker_steps.get(delivery.key) is call:
-            del self._worker_steps[delivery.key]
-            if call in self._fenced:
-                call.lost.abort(HedgerowError("claim_lost", "the worker's step has ended"))
         del self._calls[call.attachment, delivery.number]
         if not self._calls:
             self.idle.set()

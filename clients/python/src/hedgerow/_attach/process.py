@@ -30,7 +30,7 @@ from .handler_call import Handler
 from .observers import Observers
 from .outage_log import OutageLog
 from .owned_notifier import OwnedNotifier
-from .roles import Role, Roles
+from .roles import Role, Roles, no_fence_error
 from .runners import HandlerRunner
 from .shards import shard_of
 from .step_handlers import StepHandler, ignored_option_of
@@ -164,18 +164,13 @@ class AttachedProcess:
         return attachment.grants.get(shard_of(key, attachment.node.shards)) if attachment.node.shards else None
 
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
-        """A worker has the fence of a key's owner only during a step of that key. Any thread may call it."""
-        if not self._is_worker:
-            self.check_supports("owns", "owned")
-            self.warn_without("owns")
-            grant = self.grant_of(key)
-            return None if grant is None else Owned[asyncio.Event](grant.name, grant.token, grant.lost, key)
-        if (step := self._dispatcher.use_as_fence(key)) is None:
-            self.check_supports("owns", "owned, outside a step of that key,")
-            return None
-        node = step.attachment.node
-        name = f"{node.shard_lock_prefix}{shard_of(key, node.shards)}"
-        return None if step.lost.is_set() else Owned[asyncio.Event](name, step.delivery.owner_token, step.lost, key)
+        """Any thread may call it."""
+        if self._is_worker:  # also in the background: after None, a step would skip its write and succeed
+            raise no_fence_error()
+        self.check_supports("owns", "owned")
+        self.warn_without("owns")
+        grant = self.grant_of(key)
+        return None if grant is None else Owned[asyncio.Event](grant.name, grant.token, grant.lost, key)
 
     def check_supports(self, role: Role, what: str) -> None:
         """Raises if the node lacks the role. In the background that would depend on timing, so the error is logged.
@@ -272,7 +267,10 @@ class AttachedProcess:
     def on_deliveries(self, attachment: Attachment, response: pb.WatchAttachmentResponse) -> None:
         for delivery in response.deliveries:
             self._dispatcher.accept(attachment, delivery)
-        for number in response.canceled:
+        self.on_canceled(attachment, response.canceled)
+
+    def on_canceled(self, attachment: Attachment, numbers: Sequence[int]) -> None:
+        for number in numbers:
             self._dispatcher.cancel(attachment, number)
 
     def on_gap(self) -> None:

@@ -127,3 +127,8 @@ class Roles:
 def worker_error(what: str) -> HedgerowError:
     fix = "use actors, while_locked or topics, or attach to a node beside this process"
     return HedgerowError("not_supported", f"{what} needs a sidecar, but the nodes have --workers: {fix}")
+
+
+def no_fence_error() -> HedgerowError:
+    fix = "keep the value in the actor's state, or take a lock and fence the write with that"
+    return HedgerowError("not_supported", f"owned: a worker owns no key, so its step has no fence: {fix}")

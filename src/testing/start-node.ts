@@ -102,8 +102,8 @@ export interface StartedNode extends TestNode {
  * afterAll(node.stop);
  */
 export async function startNode(options: TestNodeOptions = {}): Promise<StartedNode> {
-  const flags = flagsOf(options);
-  const env = process.env; // Jest gives each test file a copy, which child processes do not inherit
+  // Jest gives each test file a copy of the variables, which child processes do not inherit.
+  const { flags, env } = withHiddenPassword(flagsOf(options), process.env);
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
   const client = connect(address);
@@ -173,4 +173,24 @@ function flagsOf(options: TestNodeOptions): string[] {
     ...(workers ? ["--workers"] : []),
   ];
   return [...modeFlags, ...stateFlags, ...flags];
+}
+
+/** A PostgreSQL URL with a password, alone or after `--store=`. */
+const URL_WITH_PASSWORD = /^(--store=)?(postgres(?:ql)?:\/\/(?:[^/]*:[^/]*@|.*password=).*)$/s;
+
+/** Moves a `--store` with a password into the environment, since all users can list a process's arguments. */
+function withHiddenPassword(
+  flags: readonly string[],
+  env: NodeJS.ProcessEnv,
+): { flags: readonly string[]; env: NodeJS.ProcessEnv } {
+  for (const [i, flag] of flags.entries()) {
+    const [, name, url] = URL_WITH_PASSWORD.exec(flag) ?? [];
+    if (url === undefined || (name === undefined && flags[i - 1] !== "--store")) continue;
+    const before = flags.slice(0, name === undefined ? i - 1 : i);
+    return {
+      flags: [...before, "--store-from-env", ...flags.slice(i + 1)],
+      env: { ...env, HEDGEROW_STORE: url },
+    };
+  }
+  return { flags, env };
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +20,7 @@ func startProcess(t testing.TB, flags []string) (string, error) {
 		return "", err
 	}
 	process := exec.Command(command[0], slices.Concat(command[1:], []string{"test-node"}, flags)...)
+	hidePassword(process)
 	detach(process)
 	var log strings.Builder
 	process.Stderr = &log
@@ -59,4 +61,24 @@ func findCommand() ([]string, error) {
 		return nil, fmt.Errorf("HEDGEROW_BINARY=%s is not a program: give the absolute path of the hedgerow binary", given)
 	}
 	return nil, errors.New("hedgerow is not on the PATH: unpack the archive of a release, and add its folder to the PATH or set HEDGEROW_BINARY to the path of the binary")
+}
+
+// urlWithPassword matches a PostgreSQL URL with a password, alone or after "--store=".
+var urlWithPassword = regexp.MustCompile(`(?s)^(--store=)?(postgres(?:ql)?://(?:[^/]*:[^/]*@|.*password=).*)$`)
+
+// hidePassword moves a --store with a password into the environment, since all users can list a process's arguments.
+func hidePassword(process *exec.Cmd) {
+	for i := 1; i < len(process.Args); i++ {
+		found := urlWithPassword.FindStringSubmatch(process.Args[i])
+		if found == nil || (found[1] == "" && process.Args[i-1] != "--store") {
+			continue
+		}
+		first := i
+		if found[1] == "" {
+			first--
+		}
+		process.Args = slices.Replace(process.Args, first, i+1, "--store-from-env")
+		process.Env = append(process.Environ(), "HEDGEROW_STORE="+found[2])
+		return
+	}
 }

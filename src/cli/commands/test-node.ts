@@ -6,6 +6,7 @@ import { testNodeRoutes } from "../../http/test-node/routes.ts";
 import { sleep } from "../../runtime/operation.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { refuseRunningCluster } from "../dev/running-cluster.ts";
 import { stoppable } from "../exit.ts";
 import type { Config, FlagSet } from "../flag.ts";
 import { SERVE_FLAGS, values } from "../flags.ts";
@@ -29,6 +30,12 @@ const FLAGS = withoutVariables({
     section: SERVE_FLAGS.store.section,
     help: "the database: sqlite:PATH, postgres://HOST/DB or spanner:projects/P/instances/I/databases/D; default: a temporary SQLite file, removed at the end",
   },
+  storeFromEnv: {
+    ...values.SWITCH,
+    section: SERVE_FLAGS.store.section,
+    hidden: true,
+    help: "take the database from HEDGEROW_STORE, since all users can read a password in the arguments",
+  },
 });
 
 export default command({
@@ -50,14 +57,17 @@ export default command({
 
 /** Prints the node's URL when the node is ready. */
 async function runTestNode(context: CliContext, config: Config<typeof FLAGS>): Promise<void> {
+  const given = config.storeFromEnv ? (context.environment.HEDGEROW_STORE ?? "") : config.store;
+  if (given !== null)
+    await refuseRunningCluster(context, { ...config, store: given, joinsLocalNodes: true });
   const folder = mkdtempSync(join(tmpdir(), "hedgerow-test-node-"));
   const removeFolder = () => rmSync(folder, { recursive: true, force: true });
   context.force.addEventListener("abort", removeFolder);
-  const store = config.store ?? `sqlite:${join(folder, "hedgerow.db")}`;
+  const store = given ?? `sqlite:${join(folder, "hedgerow.db")}`;
   const environment = { HEDGEROW_STORE: store }; // counts as a given store
   const { runtime, stop } = context;
   const hooks: TestNodeHooks = {
-    isStoreTemporary: config.store === null,
+    isStoreTemporary: given === null,
     testRoutesOf: (parts, logger) => testNodeRoutes(parts, { clock: runtime.clock, logger, stop }),
     async onServing(url, node) {
       await untilReady(context, node);

@@ -5,15 +5,20 @@ import { join } from "node:path";
 import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill-capacity.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { command } from "../command.ts";
+import { stoppable } from "../exit.ts";
+import { resolveFlags } from "../flag.ts";
 import { ControlServer } from "./control-server.ts";
 import { LocalNode, spawnNode } from "./local-node.ts";
 import { CONTROL_VARIABLE } from "./node-commands.ts";
 import { checkPortsFree, nodeEnvironment, planNodes, serveArguments } from "./plan.ts";
+import { refuseRunningCluster } from "./running-cluster.ts";
 import { DevSession } from "./session.ts";
 import { devView } from "./view.ts";
 import { refuseWorkersWithoutStore } from "../serve/attach.ts";
 import { impliedFlags } from "../serve/implied-flags.ts";
 import { JSON_FLAG, SERVE_FLAGS, typedFlags, values } from "../flags.ts";
+
+const TABLE_FLAGS = { lockTable: SERVE_FLAGS.lockTable, logTable: SERVE_FLAGS.logTable };
 
 export default command({
   flags: {
@@ -73,11 +78,16 @@ export default command({
     }),
     ...JSON_FLAG,
   },
-  async run(context, config) {
+  run: stoppable(async (context, config) => {
     // Checks everything before there is anything to clean up.
     refuseWorkersWithoutStore(config);
     const planned = planNodes(config.nodes, config);
     checkPortsFree(planned);
+    if (config.store !== null) {
+      const { lockTable, logTable } = resolveFlags(TABLE_FLAGS, {}, {});
+      const check = { store: config.store, lockTable, logTable, joinsLocalNodes: false };
+      await refuseRunningCluster(context, check);
+    }
     const temporary = config.store === null ? await mkdtemp(join(tmpdir(), "hedgerow-dev-")) : null;
     const store = config.store ?? `sqlite:${join(temporary ?? "", "hedgerow.db")}`;
     const removeTemporary = () => {
@@ -122,5 +132,5 @@ export default command({
     } finally {
       removeTemporary();
     }
-  },
+  }),
 });

@@ -3,6 +3,7 @@
 import importlib.metadata
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -144,10 +145,17 @@ def start_node(
 @contextmanager
 def _run_process(command: list[str]) -> Iterator[str]:
     """Yields the URL that the node prints when it is ready. The node's log goes to stderr at the end."""
+    command, env = _with_hidden_password(command)
     with tempfile.TemporaryFile("w+", errors="replace") as log_file:
         # In its own session the node outlives a SIGKILL of the test's process group, and deletes its files.
         process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log_file, text=True, start_new_session=True
+            command,
+            env=env,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=log_file,
+            text=True,
+            start_new_session=True,
         )
         assert process.stdout is not None
         try:
@@ -164,6 +172,16 @@ def _run_process(command: list[str]) -> Iterator[str]:
         raise RuntimeError(f"the test node did not start: {problem}")
     if process.returncode != 0:
         raise RuntimeError(f"the test node has failed: {problem}")
+
+
+def _with_hidden_password(command: list[str]) -> tuple[list[str], dict[str, str] | None]:
+    """Moves a `--store` with a password into the environment, since all users can list a process's arguments."""
+    for i, word in enumerate(command):
+        found = re.fullmatch(r"(--store=)?(postgres(?:ql)?://(?:[^/]*:[^/]*@|.*password=).*)", word, re.DOTALL)
+        if found and (found[1] or command[i - 1] == "--store"):
+            before = command[: i if found[1] else i - 1]
+            return [*before, "--store-from-env", *command[i + 1 :]], {**os.environ, "HEDGEROW_STORE": found[2]}
+    return command, None
 
 
 def _find_command() -> list[str]:

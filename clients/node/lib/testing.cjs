@@ -2502,8 +2502,7 @@ class TestNodeProcess {
 // src/testing/start-node.ts
 var ATTACH_FLAGS = ["--attach", "--shards", "251"];
 async function startNode(options = {}) {
-  const flags = flagsOf(options);
-  const env = process.env;
+  const { flags, env } = withHiddenPassword(flagsOf(options), process.env);
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
   const client = import_node4.connect(address);
@@ -2570,6 +2569,20 @@ function flagsOf(options) {
     ...workers ? ["--workers"] : []
   ];
   return [...modeFlags, ...stateFlags, ...flags];
+}
+var URL_WITH_PASSWORD = /^(--store=)?(postgres(?:ql)?:\/\/(?:[^/]*:[^/]*@|.*password=).*)$/s;
+function withHiddenPassword(flags, env) {
+  for (const [i, flag] of flags.entries()) {
+    const [, name, url] = URL_WITH_PASSWORD.exec(flag) ?? [];
+    if (url === undefined || name === undefined && flags[i - 1] !== "--store")
+      continue;
+    const before = flags.slice(0, name === undefined ? i - 1 : i);
+    return {
+      flags: [...before, "--store-from-env", ...flags.slice(i + 1)],
+      env: { ...env, HEDGEROW_STORE: url }
+    };
+  }
+  return { flags, env };
 }
 // Annotate the CommonJS export names for ESM import in node:
 0 && (module.exports = { offlineActor: null, offlineKey: null, runQueuedCall: null, startNode: null });

@@ -1,8 +1,10 @@
 // The Django app on the oldest supported Django. ../frameworks/django.test.ts has the servers, the newest Django and the loads.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { temporaryFolder } from "../../../kit/at-end.ts";
+import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
+import { PostgresServer } from "../../../kit/postgres/server.ts";
+import { enableTls } from "../../../kit/postgres/services.ts";
 import { ROOT } from "../manual.ts";
 import { installedPython } from "../test-program.ts";
 import { APP_TESTS, addAppTests } from "./app-tests.ts";
@@ -101,6 +103,29 @@ shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`,
   expect(await dev.ended()).toBe(0); // the node has the same stderr, so it has ended too
   expect(dev.stderr).toEndWith("SyntaxError: invalid syntax\n");
 });
+
+test(
+  "dev checks a database beyond loopback as the project does",
+  async () => {
+    const postgres = await PostgresServer.start();
+    atEnd(() => postgres[Symbol.asyncDispose]());
+    const shop = await Shop.create(await installedPython(), { postgres });
+    shop.env.PGHOST = "0.0.0.0"; // leads to this machine, but is no loopback address
+    await shop.migrate(5);
+    const expectDevToRun = async () => {
+      const dev = shop.start(commandOf("develop"));
+      await untilPrinted(dev, "The worker runs");
+      expect(await stop(dev)).toBe(0);
+    };
+    await expectDevToRun();
+    const root = await enableTls(postgres, "another.name");
+    const service = join(shop.folder, "services");
+    await Bun.write(service, `[shop]\nsslmode=require\nsslrootcert=${root}\n`);
+    Object.assign(shop.env, { PGSERVICE: "shop", PGSERVICEFILE: service });
+    await expectDevToRun();
+  },
+  TIMEOUT_MS,
+);
 
 shopTest(
   `${PAGE}, "mysite": a handler gets no connection that is older than CONN_MAX_AGE`,

@@ -1,5 +1,6 @@
 """A node on the project's database, for development and tests."""
 
+import os
 import tempfile
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -7,7 +8,12 @@ from urllib.parse import quote, urlencode
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 
-_TLS_PARAMETERS = ("sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword")
+# The settings of libpq that choose or guard a connection. The node refuses those that it cannot follow.
+_PARAMETERS = (
+    *("hostaddr", "options", "sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword", "channel_binding"),
+    *("sslcrl", "sslcrldir", "sslcertmode", "sslsni", "ssl_min_protocol_version"),
+    *("require_auth", "requirepeer", "gssencmode"),
+)
 
 
 @contextmanager
@@ -16,8 +22,25 @@ def store_flags(connection: BaseDatabaseWrapper, schema: str) -> Generator[list[
     connection.ensure_connection()
     info = connection.connection.info  # the driver has resolved service files, variables and defaults
     user, password, host, name = (quote(x or "", safe="") for x in (info.user, info.password, info.host, info.dbname))
-    tls = {key: value for key, value in connection.settings_dict["OPTIONS"].items() if key in _TLS_PARAMETERS}
+    query = urlencode(_parameters_of(connection), quote_via=quote)
     with tempfile.NamedTemporaryFile("w", prefix="hedgerow-store-") as file:
-        file.write(f"postgres://{user}:{password}@{host}:{info.port}/{name}?{urlencode(tls, quote_via=quote)}")
+        file.write(f"postgres://{user}:{password}@{host}:{info.port}/{name}?{query}")
         file.flush()
         yield ["--store", "postgres://?" + urlencode({"url_file": file.name, "schema": schema}, quote_via=quote)]
+
+
+def _parameters_of(connection: BaseDatabaseWrapper) -> dict[str, str]:
+    """The parameters with which a node checks the server as the project's open connection has done."""
+    info = connection.connection.info
+    resolved = info.get_parameters() if hasattr(info, "get_parameters") else info.dsn_parameters  # psycopg 3 or 2
+    given = {"sslmode": "prefer", **connection.settings_dict["OPTIONS"], **resolved}
+    parameters = {name: str(given[name]) for name in _PARAMETERS if given.get(name) is not None}
+    if "hostaddr" not in connection.settings_dict["OPTIONS"]:
+        parameters.pop("hostaddr", None)  # psycopg 3 adds the address that it has resolved
+    # A root makes a node check the name in every mode. libpq checks less, and ignores a root that is missing.
+    mode, root = parameters["sslmode"], parameters.get("sslrootcert", "")
+    if mode == "require" and os.path.isfile(root):
+        parameters["sslmode"] = "verify-ca"
+    elif not mode.startswith("verify"):
+        parameters["sslrootcert"] = ""
+    return {**parameters, "service": ""}  # the driver has read the service file

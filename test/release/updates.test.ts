@@ -114,7 +114,7 @@ test.each([...NPMS])(
     const variables = { ...gitVariables(origin), PATH: SYSTEM_PATH, npm_config_omit: "optional" };
     const project = await inEmptyProject(home, LANGUAGES.Node, npm, variables);
     const importClient = () =>
-      project.run(`node --input-type=module -e 'import "hedgerow/client"'`);
+      project.run(`node --input-type=module -e 'import "hedgerow-client"'`);
     const lines = project.readCommands(PAGE, "git for Node");
     await project.run("npm init -y", ...lines);
     expect(await importClient()).toBe("");

@@ -97,6 +97,7 @@ type Client struct {
 	// The same for an outage of subscriptions.
 	isTopicOutageLogged atomic.Bool
 	watchReads          watchReads
+	watchStarts         watchStarts
 	idleStreams         idleStreams
 	// Guards unread, and all feeds with their items.
 	feedMu sync.Mutex

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -17,13 +16,15 @@ const maxPrefixBytes = 4096
 // Timeout of a mirror's first copy, if the context has no deadline.
 const firstCopyTimeout = 30 * time.Second
 
-// Pauses before a mirror starts another watch. The watch has ended only after its own quick retries, or with a refusal.
+// Pauses before a mirror starts another watch, or passes failed changes again. The watch has ended only after its own quick
+// retries, or with a refusal.
 const initialMirrorBackoff, maxMirrorBackoff = 100 * time.Millisecond, 5 * time.Second
 
 // Mirror is a live copy of the keys with a prefix. Its entries always form a consistent snapshot. It is safe for
 // concurrent use.
 type Mirror struct {
-	onChange     func([]Change)
+	onChange     func([]Change) error
+	undelivered  undeliveredChanges
 	onError      func(error)
 	inBackground bool
 	stop         context.CancelFunc
@@ -54,7 +55,16 @@ type MirrorOption func(*Mirror)
 
 // OnChange calls f after each update of the mirror, and for the first copy only with [InBackground]. The next update waits
 // until f returns, so the mirror falls behind while f blocks.
-func OnChange(f func([]Change)) MirrorOption { return func(m *Mirror) { m.onChange = f } }
+func OnChange(f func([]Change)) MirrorOption {
+	if f == nil {
+		return TryOnChange(nil)
+	}
+	return TryOnChange(func(changes []Change) error { f(changes); return nil })
+}
+
+// TryOnChange replaces [OnChange] for a function that can fail. After an error, [OnError] gets [ErrHandlerFailed], and f gets
+// the changes again after a back-off of up to 5 seconds, merged with newer ones. The mirror keeps updating meanwhile.
+func TryOnChange(f func([]Change) error) MirrorOption { return func(m *Mirror) { m.onChange = f } }
 
 // OnError calls f when the mirror loses sync, with the error of [Mirror.Err]: once for each code until it is in sync
 // again. The code is [ErrStopped] when the client closes, and [Mirror.Close] causes no call. Errors before the first copy
@@ -241,7 +251,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 				isOpen = true
 				opened <- nil
 			} else if len(changes) > 0 && m.onChange != nil && m.ctx.Err() == nil {
-				notifyInGoroutine(c.logger, "OnChange", func() { m.onChange(changes) })
+				m.notify(changes)
 			}
 		}
 		return nil
@@ -314,6 +324,6 @@ func (m *Mirror) apply(pending map[string]Entry, isSnapshot bool, freshUntil tim
 		m.err, m.reported = nil, nil
 		m.setFreshUntil(freshUntil)
 	}
-	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(changes, compareKeys)
 	return changes
 }

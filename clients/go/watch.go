@@ -6,6 +6,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -30,8 +31,9 @@ type Batch struct {
 	Outage error
 }
 
-// Watch yields each version of a key that is written after the loop has started, once and in order. It continues at
-// another node when one fails, and through any outage. An error is the last item, also after the end of ctx.
+// Watch yields each version of a key that is written after this call, once and in order. The client's later writes of the
+// key wait for its start, so even a loop that begins after them gets them. A second loop starts a new watch. A watch
+// continues at another node when one fails, and through any outage. An error is the last item, also after the end of ctx.
 // Only its start fails during an outage, like [Client.Get], since a late start would miss versions.
 //
 // A client's watches share one stream, so it can have thousands. A slow loop delays no other, and misses no version.
@@ -54,12 +56,15 @@ func (c *Client) WatchFrom(ctx context.Context, key, id string) iter.Seq2[Entry,
 // WatchPrefix yields the keys with a prefix, then each change in the order of the commits. With the cursor of a batch it
 // yields only later changes. It survives outages like [Client.Watch]. After [ErrExpired], start again without a cursor.
 func (c *Client) WatchPrefix(ctx context.Context, prefix, cursor string) iter.Seq2[Batch, error] {
+	var unused atomic.Pointer[prefixStart]
+	if cursor == "" {
+		unused.Store(c.startPrefix(ctx, prefix))
+	}
 	return func(yield func(Batch, error) bool) {
 		ctx, stop := c.programWaits.bind(ctx)
 		defer stop()
-		var last Batch
-		isFirst := true
-		err := c.followPrefix(ctx, prefixWatch{prefix: prefix, cursor: cursor}, func(batch Batch, _ time.Time) error {
+		last, isFirst := Batch{Cursor: cursor}, true
+		receive := func(batch Batch, _ time.Time) error {
 			isHeartbeat := !isFirst && len(batch.Entries) == 0 && batch.Cursor == last.Cursor &&
 				batch.Synced == last.Synced && (batch.Outage == nil) == (last.Outage == nil)
 			last, isFirst = Batch{Cursor: batch.Cursor, Synced: batch.Synced, Outage: batch.Outage}, false
@@ -67,7 +72,14 @@ func (c *Client) WatchPrefix(ctx context.Context, prefix, cursor string) iter.Se
 				return errLoopExited
 			}
 			return nil
-		})
+		}
+		var err error
+		if start := unused.Swap(nil); start != nil {
+			err = start.follow(receive)
+		}
+		if err == nil {
+			err = c.followPrefix(ctx, prefixWatch{prefix: prefix, cursor: last.Cursor}, receive)
+		}
 		if err != errLoopExited {
 			yield(Batch{}, err)
 		}
@@ -121,31 +133,49 @@ func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(B
 type watchStart struct {
 	fromID  *string
 	initial bool
-	// With initial: whether an absent or deleted key yields a deletion first.
+	// With initial: whether an absent or deleted key yields a deletion first. Such a watch starts only with its loop.
 	absence bool
 }
 
 func (c *Client) watchKey(ctx context.Context, key string, start watchStart) iter.Seq2[Entry, error] {
+	var unused atomic.Pointer[keyStart]
+	if start.fromID == nil && !start.absence {
+		unused.Store(c.startKey(ctx, key, start))
+	}
 	return func(yield func(Entry, error) bool) {
 		ctx, stop := c.programWaits.bind(ctx)
 		defer stop()
-		err := c.followKey(ctx, key, start, func(entry Entry) bool { return yield(entry, nil) })
+		var newest []Entry
+		var err error
+		if read := unused.Swap(nil); read != nil {
+			<-read.done
+			newest, err = read.newest, read.err
+		} else {
+			newest, err = c.readKeyStart(ctx, key, start)
+		}
+		if err == nil && hasEnded(ctx) {
+			err = contextError(ctx, "Watch", nil)
+		}
+		if err == nil {
+			err = c.followKey(ctx, key, start, newest, func(entry Entry) bool { return yield(entry, nil) })
+		}
 		if err != errLoopExited {
 			yield(Entry{}, err)
 		}
 	}
 }
 
-func (c *Client) followKey(ctx context.Context, key string, start watchStart, yield func(Entry) bool) error {
-	isAppended := func(entry Entry) bool { return entry.ID != noAppendID }
-
-	newest, err := c.watchReads.awaitNewest(ctx, c, key, func(failure *Error) bool {
+// readKeyStart returns the key's newest versions.
+func (c *Client) readKeyStart(ctx context.Context, key string, start watchStart) ([]Entry, error) {
+	return c.watchReads.awaitNewest(ctx, c, key, func(failure *Error) bool {
 		mayStartLate := start.initial || start.fromID != nil || failure.Code == ErrOverloaded
 		return mayStartLate && c.watchReads.checkAddress(ctx, c)
 	})
-	if err != nil {
-		return err
-	}
+}
+
+func (c *Client) followKey(ctx context.Context, key string, start watchStart, newest []Entry, yield func(Entry) bool) error {
+	isAppended := func(entry Entry) bool { return entry.ID != noAppendID }
+
 	// The next stream starts after the last appended version. Without one it names the "-" row, so the node notices its loss.
 	var after, version string
 	var last *Entry

@@ -2,6 +2,7 @@ package hedgerow_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"net"
@@ -104,4 +105,73 @@ func TestNoGoroutineOrConnectionOfAFeedOrPublisherOutlivesClose(t *testing.T) {
 	expect(t, []bool{hasGoroutines(), connections.Load() > 0}, "[true true]")
 	client.Close()
 	until(t, "all have ended", func() bool { return !hasGoroutines() && connections.Load() == 0 })
+}
+
+func TestWatchThatIsIteratedAfterItsClientsWritesYieldsEachOfThem(t *testing.T) {
+	ctx, client := begin(t)
+	const key = "late/k"
+	must(client.Put(ctx, key, "0"))
+	plain, initial, batches := client.Watch(ctx, key), client.WatchInitial(ctx, key), client.WatchPrefix(ctx, "late/", "")
+	for _, value := range []string{"1", "2", "end"} {
+		must(client.Put(ctx, key, value))
+	}
+	entries := func(yield func(hedgerow.Entry, error) bool) {
+		for batch, err := range batches {
+			for _, entry := range must(batch, err).Entries {
+				if !yield(entry, nil) {
+					return
+				}
+			}
+		}
+	}
+	valuesOf := func(versions iter.Seq2[hedgerow.Entry, error]) (values []string) {
+		for entry, err := range versions {
+			if must(entry, err).Value == "end" {
+				break
+			}
+			values = append(values, entry.Value)
+		}
+		return values
+	}
+	expect(t, valuesOf(entries), "[0 1 2]")
+	expect(t, valuesOf(initial), "[0 1 2]")
+	expect(t, valuesOf(plain), "[1 2]")
+}
+
+func TestFailedChangesOfAMirrorComeAgainWithTheNewerOnes(t *testing.T) {
+	ctx, client := begin(t)
+	var failures atomic.Int32
+	handled := make(chan []string, 1)
+	valueOf := func(entry *hedgerow.Entry) string {
+		if entry == nil {
+			return "none"
+		}
+		return entry.Value
+	}
+	onChange := func(changes []hedgerow.Change) error {
+		if changes[len(changes)-1].Key != "again/new" {
+			return errors.New("no cache")
+		}
+		var lines []string
+		for _, change := range changes {
+			lines = append(lines, fmt.Sprintf("%s:%s>%s", change.Key, valueOf(change.Previous), valueOf(change.Entry)))
+		}
+		handled <- lines
+		return nil
+	}
+	onError := func(err error) {
+		if errors.Is(err, hedgerow.ErrHandlerFailed) {
+			failures.Add(1)
+		}
+	}
+	must(client.Put(ctx, "again/a", "0"))
+	mirror := must(client.Mirror(ctx, "again/", hedgerow.TryOnChange(onChange), hedgerow.OnError(onError)))
+	defer mirror.Close()
+	must(client.Put(ctx, "again/brief", "1"))
+	until(t, "the change comes again", func() bool { return failures.Load() >= 2 })
+	must(client.Put(ctx, "again/a", "1"))
+	must(client.Put(ctx, "again/a", "2"))
+	must(client.Delete(ctx, "again/brief"))
+	must(client.Put(ctx, "again/new", "2"))
+	expect(t, <-handled, "[again/a:0>2 again/brief:1>none again/new:none>2]")
 }

@@ -157,6 +157,9 @@ func sendWrite[Request any, Response versioned](
 	defer c.calls.leave()
 	p := policy{what: w.what, atMostOnce: w.id == "", writes: true, conditions: w.conditions(request), limit: c.writeCalls}
 	p.allowedInClose, p.deadline = true, time.Now().Add(c.timeout)
+	if err = c.watchStarts.awaitBefore(ctx, p, request); err != nil {
+		return response, err
+	}
 	for range maxExpiredWrites {
 		var validUntil *timestamppb.Timestamp
 		if validUntil, err = c.validUntil(ctx, p); err != nil {

@@ -197,8 +197,8 @@ export interface Cluster extends AsyncDisposable {
   list(options?: ListOptions): Promise<ListPage>;
   /**
    * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after `fromId`,
-   * then new versions as they are written, including deletions. It skips purged versions. The watch starts with the
-   * iteration, so without `fromId` it misses earlier writes. With `initial` it yields the current value first.
+   * then new versions as they are written, including deletions. It skips purged versions. The watch starts at this call,
+   * so it yields your later writes, even if its loop begins after them. With `initial` it yields the current value first.
    *
    * Each `noAppend` put counts as a new version, but the watch may skip a value that was already replaced. Versions
    * that another cluster or program wrote arrive within the sync interval, maximum 30 s. Under a state prefix a
@@ -215,7 +215,7 @@ export interface Cluster extends AsyncDisposable {
    */
   watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
   /**
-   * Yields the keys that begin with `prefix` as `list` does, then each change in the order of the commits. With a
+   * Yields the keys that begin with `prefix` as of this call, then each change in the order of the commits. With a
    * `cursor` it continues after that batch or list, on any node. A batch never splits a transaction, and may be empty.
    *
    * The watch ends when `signal` aborts. Throws `expired` if deletions after the cursor may have been erased,

@@ -62,7 +62,8 @@ export interface MirrorOptions extends CallOptions {
   /**
    * Called after each update of the mirror, with one change for each key. Not called for the first copy, except
    * with `background`. Calls do not overlap: while an async call runs, the mirror keeps updating, and the next call
-   * gets those changes together.
+   * gets those changes together. If a call throws, its changes come again after a back-off of up to 5 s, merged with
+   * newer ones.
    */
   readonly onChange?: ((changes: readonly MirrorChange[]) => void) | undefined;
   /**

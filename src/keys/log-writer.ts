@@ -40,7 +40,7 @@ import {
   type Write,
   writeBytes,
 } from "./write.ts";
-import { WriteOrder, type WriteTicket } from "./write-order.ts";
+import { WriteOrder } from "./write-order.ts";
 
 /** Size of the pages in which keys with a prefix are deleted. */
 const PREFIX_PAGE = { count: MAX_WRITE_KEYS, bytes: 4 * 1024 * 1024 } as const;
@@ -51,7 +51,7 @@ type Removal = keyof typeof TOMBSTONES;
 export interface LogWriterOptions extends StoredLogOptions {
   readonly format: LogFormat;
   readonly sender: WriteSender;
-  readonly reader: Pick<LogReader, "get">;
+  readonly reader: Pick<LogReader, "get" | "watchStarts">;
 }
 
 /** Turns users' calls into checked writes, limits how many are in progress, and hands them to the `WriteSender`. */
@@ -158,17 +158,21 @@ export class LogWriter {
     queuedCall?: string,
     unversioned: readonly string[] | null = null,
   ): Promise<PutResult> {
-    const { runtime, shutdown, putTimeoutMs, sender, format, onFenced } = this.options;
+    const { runtime, shutdown, putTimeoutMs, sender, format, onFenced, reader } = this.options;
     let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
     if (queuedCall !== undefined) write = { ...write, queuedCall };
     checkWrite(write, entryLimitsOf(this.options));
     if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
+    const { watchStarts } = reader;
+    const started = watchStarts.isEmpty ? null : watchStarts.before(changes.map(({ key }) => key));
     // A write that needs nothing must not await here: a later write of its key would overtake it.
-    if (unversioned || !format.allows(write) || lacksFence(write) || this.#order.isBehind(write)) {
+    const mustWait = started !== null || unversioned !== null || this.#order.isBehind(write);
+    if (mustWait || !format.allows(write) || lacksFence(write)) {
       using ticket = this.#order.takeTicket(write);
+      const turn = started?.then(() => ticket.reached) ?? ticket.reached;
       if (unversioned) await this.#checkVersionsKept(unversioned, operation);
-      write = await this.#prepare(write, operation, ticket);
+      write = await this.#prepare(write, operation, turn);
     }
     const isDirect = options.directWrite === true || queuedCall !== undefined || isOversized(write);
     const bytes = writeBytes(write);
@@ -185,10 +189,10 @@ export class LogWriter {
   }
 
   /**
-   * Waits for a format that allows the write, for the node's lock of ephemeral keys, and for earlier writes of its keys. Returns
-   * the write with that lock as its fence, if it needs one.
+   * Waits for a format that allows the write, for the node's lock of ephemeral keys, and for `turn`. Returns the write
+   * with that lock as its fence, if it needs one.
    */
-  async #prepare(write: Write, operation: Operation, ticket: WriteTicket): Promise<Write> {
+  async #prepare(write: Write, operation: Operation, turn: Promise<unknown>): Promise<Write> {
     const { runtime, shutdown, format, ephemeralFence } = this.options;
     const { what, callerSignal: signal } = operation;
     const limits = () => ({ timeoutMs: operation.remainingMs(), signal });
@@ -203,7 +207,7 @@ export class LogWriter {
       operation.remainingMs(),
       shutdown,
     );
-    await waiting.race(ticket.reached);
+    await waiting.race(turn);
     return { ...write, fence };
   }
 

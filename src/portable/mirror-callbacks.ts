@@ -6,22 +6,22 @@ import type { MirrorChange, MirrorOptions } from "../api/watches.ts";
 export class MirrorCallbacks {
   /** Changes for the next call of `onChange`. One per key, so a slow callback fills no queue. */
   readonly #waiting = new Map<string, MirrorChange>();
+  /** Keys of the calls that have failed since the last success. Such a call may have handled some of them. */
+  readonly #failedKeys = new Set<string>();
   #isNotifying = false;
   readonly #reports = new CallbackQueue();
 
+  /** `backOff` waits after a failed call of `onChange`, and resolves to false if the mirror ends first. */
   constructor(
     private readonly options: MirrorOptions,
     private readonly logError: (error: HedgerowError) => void,
     private readonly closed: AbortSignal,
+    private readonly backOff: (earlierFailures: number) => Promise<boolean>,
   ) {}
 
   notify(changes: readonly MirrorChange[]): void {
     if (this.options.onChange === undefined) return;
-    for (const change of changes) {
-      const { key, previous } = this.#waiting.get(change.key) ?? change;
-      if (previous === undefined && change.entry === undefined) this.#waiting.delete(key);
-      else this.#waiting.set(key, { key, entry: change.entry, previous });
-    }
+    this.#merge(changes);
     if (!this.#isNotifying) void this.#notifyWaiting();
   }
 
@@ -37,15 +37,35 @@ export class MirrorCallbacks {
     });
   }
 
+  #merge(changes: Iterable<MirrorChange>): void {
+    for (const change of changes) {
+      const { key, previous } = this.#waiting.get(change.key) ?? change;
+      if (previous !== undefined || change.entry !== undefined)
+        this.#waiting.set(key, { key, entry: change.entry, previous });
+      else if (this.#failedKeys.has(key)) this.#waiting.set(key, change);
+      else this.#waiting.delete(key); // the callback has never seen this key
+    }
+  }
+
+  #takeWaiting(): MirrorChange[] {
+    const changes = [...this.#waiting.values()];
+    this.#waiting.clear();
+    return changes;
+  }
+
   async #notifyWaiting(): Promise<void> {
     this.#isNotifying = true;
-    while (this.#waiting.size > 0 && !this.closed.aborted) {
-      const changes = [...this.#waiting.values()];
-      this.#waiting.clear();
+    for (let failures = 0; this.#waiting.size > 0 && !this.closed.aborted;) {
+      const changes = this.#takeWaiting();
       try {
-        await this.options.onChange?.(changes);
+        await this.options.onChange?.([...changes]); // the callback may empty its array
+        this.#failedKeys.clear();
+        failures = 0;
       } catch (error) {
+        for (const { key } of changes) this.#failedKeys.add(key);
+        this.#merge([...changes, ...this.#takeWaiting()]);
         await this.report(callbackError("onChange", error));
+        if (!(await this.backOff(failures++))) break;
       }
     }
     this.#isNotifying = false;

@@ -36,7 +36,7 @@ export interface MirrorSource {
 export const MAX_LAG_MS = 5_000;
 /** Default timeout of the first copy, in milliseconds. It is longer than that of a call, since a copy may have many pages. */
 const SYNC_TIMEOUT_MS = 30_000;
-/** Pauses before a failed watch starts again, in milliseconds. */
+/** Pauses before a failed watch starts again, and before `onChange` gets failed changes again, in milliseconds. */
 const PAUSE_MS = { first: 100, longest: 5_000 };
 
 /**
@@ -83,7 +83,12 @@ class WatchMirror implements Mirror {
     private readonly source: MirrorSource,
     private readonly options: MirrorOptions,
   ) {
-    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+    this.#callbacks = new MirrorCallbacks(
+      options,
+      source.logError,
+      this.#closed.signal,
+      (failures) => this.#backOff(failures),
+    );
   }
 
   async open(): Promise<Mirror> {
@@ -166,7 +171,6 @@ class WatchMirror implements Mirror {
 
   /** Watches until the mirror is closed or its source stops. Never rejects. */
   async #follow(): Promise<void> {
-    const { clock, random } = this.source.runtime;
     const { signal } = this.#closed;
     const onOutage = (error: HedgerowError) => this.#fail(error);
     for (let failures = 0; !signal.aborted; failures++) {
@@ -179,11 +183,18 @@ class WatchMirror implements Mirror {
       } catch (error) {
         if (signal.aborted || !this.#recover(HedgerowError.from(error))) return;
       }
-      const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
-      const ended = anySignal(signal, this.source.shutdown);
-      await sleep(clock, pauseMs, ended.signal).catch(() => {}); // the next watch reports a stop
-      ended.leave();
+      await this.#backOff(failures); // the next watch reports a stop
     }
+  }
+
+  /** Resolves to false if the mirror is closed or its source stops first. */
+  async #backOff(earlierFailures: number): Promise<boolean> {
+    const { clock, random } = this.source.runtime;
+    const pauseMs = backoffMs(random, earlierFailures, PAUSE_MS.first, PAUSE_MS.longest);
+    const ended = anySignal(this.#closed.signal, this.source.shutdown);
+    await sleep(clock, pauseMs, ended.signal).catch(() => {}); // only an abort rejects
+    ended.leave();
+    return !ended.signal.aborted;
   }
 
   #receive({ entries, cursor, synced, error, freshUntil = Infinity }: MirrorBatch): void {

@@ -6600,6 +6600,109 @@ function expiringIdError(last) {
   return new HedgerowError("outcome_unknown", message, { cause: last });
 }
 
+// src/runtime/uncached-iterator.ts
+class UncachedIterator {
+  #source;
+  constructor(source) {
+    this.#source = source[Symbol.asyncIterator]();
+  }
+  next() {
+    return this.#source.next();
+  }
+  return() {
+    return this.#source.return?.() ?? Promise.resolve({ done: true, value: undefined });
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+}
+
+// src/portable/watch-starts.ts
+var SNAPSHOT_HOLD_MS = 2000;
+
+class WatchStarts {
+  clock;
+  #keys = new Map;
+  #prefixes = new Map;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  get isEmpty() {
+    return this.#keys.size === 0 && this.#prefixes.size === 0;
+  }
+  addKey(key, read, isSnapshot) {
+    this.#add(this.#keys, key, read, isSnapshot);
+  }
+  addPrefix(prefix, read) {
+    this.#add(this.#prefixes, prefix, read, true);
+  }
+  before(keys, removedPrefix = "") {
+    const isRemoved = (name) => removedPrefix !== "" && name.startsWith(removedPrefix);
+    const watched = removedPrefix === "" ? keys : [...this.#keys.keys()].filter(isRemoved);
+    const starts = watched.flatMap((key) => [...this.#keys.get(key) ?? []]);
+    const written = removedPrefix === "" ? keys : [removedPrefix];
+    for (const [prefix, ofPrefix] of this.#prefixes) {
+      if (isRemoved(prefix) || written.some((key) => key.startsWith(prefix)))
+        starts.push(...ofPrefix);
+    }
+    return starts.length === 0 ? null : Promise.all(starts);
+  }
+  #add(starts, name, read, isSnapshot) {
+    const ofName = starts.get(name) ?? new Set;
+    const started = new Promise((resolve) => {
+      const end = () => {
+        timer?.cancel();
+        if (ofName.delete(started) && ofName.size === 0)
+          starts.delete(name);
+        resolve();
+      };
+      const timer = isSnapshot ? this.clock.schedule(SNAPSHOT_HOLD_MS, end) : null;
+      read.then(end, end);
+    });
+    starts.set(name, ofName.add(started));
+  }
+}
+function startPrefixWatch(starts, { prefix, signal }, open) {
+  return withLeaveSignal((left) => {
+    let batches = open("", left);
+    let isIterated = false;
+    const unread = [];
+    const started = batches.next().then(async ({ done, value }) => {
+      if (!done)
+        unread.push(value);
+      if (isIterated)
+        return;
+      const unused = batches;
+      batches = null;
+      await unused?.return?.();
+    });
+    starts.addPrefix(prefix, started);
+    async function* follow() {
+      isIterated = true;
+      try {
+        await started;
+        if (unread[0] === undefined || signal?.aborted || left.aborted)
+          return;
+        const { cursor } = unread[0];
+        let repeated = batches === null ? stateOf(unread[0]) : null;
+        yield unread.pop();
+        batches ??= open(cursor, left);
+        for await (const batch of new UncachedIterator(batches)) {
+          if (repeated === null || batch.entries.length > 0 || stateOf(batch) !== repeated)
+            yield batch;
+          repeated = null;
+        }
+      } finally {
+        await batches?.return?.();
+      }
+    }
+    return follow();
+  });
+}
+function stateOf({ cursor, synced, error }) {
+  return `${synced} ${error?.code} ${cursor}`;
+}
+
 // src/runtime/async-context.ts
 class AsyncContext {
   #storage = null;
@@ -8192,6 +8295,7 @@ class Calls {
   runtime;
   shutdown;
   watches;
+  watchStarts;
   #shared;
   addresses;
   #limiters;
@@ -8202,14 +8306,16 @@ class Calls {
     addresses = new NodeAddresses(options.urls),
     logTime = new LogTime(webRuntime().clock),
     requests = new SharedRequests(runtime.clock, shutdown),
-    feeds = null
+    feeds = null,
+    watchStarts = new WatchStarts(runtime.clock)
   } = {}) {
     this.options = options;
     this.runtime = runtime;
     this.shutdown = shutdown;
     const { clock } = runtime;
-    this.#shared = { addresses, logTime, requests, feeds };
+    this.#shared = { addresses, logTime, requests, feeds, watchStarts };
     this.addresses = addresses;
+    this.watchStarts = watchStarts;
     this.#limiters = new CallLimiters(clock);
     const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
     const retrier = new Retrier(options, runtime, addresses, sender);
@@ -8309,6 +8415,10 @@ class Calls {
       const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
       const send = (request) => isWrite(method) ? this.#write(method, request, options, operation) : this.#send(method, request, options, operation);
       const call = () => make(send);
+      const { watchStarts } = this;
+      const started = watchStarts.isEmpty || !isWrite(method) ? null : awaitedBy(first, watchStarts);
+      if (started !== null)
+        await operation.race(started);
       const limiter = this.#limiters.limiterOf(method, first);
       return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
     } catch (_catch) {
@@ -8432,6 +8542,12 @@ class Calls {
   #withId(method, request) {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
+}
+function awaitedBy(write, starts) {
+  if (import_protobuf9.isMessage(write, TransactRequestSchema))
+    return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
+  const { key, prefix } = write;
+  return starts.before([key], prefix);
 }
 
 // src/client/transport/resumed-stream.ts
@@ -8564,7 +8680,7 @@ function olderReleaseError(cause) {
 
 // src/client/transport/watch-log.ts
 var import_protobuf11 = require("@bufbuild/protobuf");
-async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, awaitRetry, ...options }) {
+async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, start, readAgain, ...options }) {
   const { key, fromId } = import_protobuf11.create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
@@ -8572,20 +8688,10 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, a
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...signal && { signal }, ...headers && { headers } };
   };
-  const readNewest = async (isEstablished) => {
-    for (;; ) {
-      try {
-        return await calls.positionReads.readNewest(key, callNow);
-      } catch (error) {
-        if (awaitRetry === undefined || !(initial || isEstablished))
-          throw error;
-        await awaitRetry(error, isEstablished);
-      }
-    }
-  };
+  const readNewest = () => calls.positionReads.readNewest(key, callNow);
   const position = new WatchPosition(fromId ?? "");
   if (fromId === undefined)
-    position.begin(await readNewest(false));
+    position.begin(await (start ?? readNewest()));
   if (initial && position.current)
     yield import_protobuf11.create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
@@ -8601,7 +8707,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, a
     } catch (error) {
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion)
         throw error;
-      if (!position.skipErased(await readNewest(true)))
+      if (!position.skipErased(await (readAgain ?? readNewest)()))
         throw expiredError(key, position.fromId);
     }
   }
@@ -8684,7 +8790,7 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
     if (response.partial)
       continue;
     const batch = collected === response.entries ? response : { ...response, entries: collected };
-    const state = stateOf(response);
+    const state = stateOf2(response);
     const hasChanged = collected.length > 0 || last === null || !isSameState(state, last);
     collected = [];
     last = state;
@@ -8692,7 +8798,7 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
       yield batch;
   }
 }
-function stateOf({ cursor, synced, outage }) {
+function stateOf2({ cursor, synced, outage }) {
   return { cursor, synced, hasOutage: outage !== undefined };
 }
 function isSameState(a, b) {
@@ -11443,24 +11549,21 @@ class MirrorCallbacks {
   options;
   logError;
   closed;
+  backOff;
   #waiting = new Map;
+  #failedKeys = new Set;
   #isNotifying = false;
   #reports = new CallbackQueue;
-  constructor(options, logError, closed) {
+  constructor(options, logError, closed, backOff) {
     this.options = options;
     this.logError = logError;
     this.closed = closed;
+    this.backOff = backOff;
   }
   notify(changes) {
     if (this.options.onChange === undefined)
       return;
-    for (const change of changes) {
-      const { key, previous } = this.#waiting.get(change.key) ?? change;
-      if (previous === undefined && change.entry === undefined)
-        this.#waiting.delete(key);
-      else
-        this.#waiting.set(key, { key, entry: change.entry, previous });
-    }
+    this.#merge(changes);
     if (!this.#isNotifying)
       this.#notifyWaiting();
   }
@@ -11475,15 +11578,37 @@ class MirrorCallbacks {
       }
     });
   }
+  #merge(changes) {
+    for (const change of changes) {
+      const { key, previous } = this.#waiting.get(change.key) ?? change;
+      if (previous !== undefined || change.entry !== undefined)
+        this.#waiting.set(key, { key, entry: change.entry, previous });
+      else if (this.#failedKeys.has(key))
+        this.#waiting.set(key, change);
+      else
+        this.#waiting.delete(key);
+    }
+  }
+  #takeWaiting() {
+    const changes = [...this.#waiting.values()];
+    this.#waiting.clear();
+    return changes;
+  }
   async #notifyWaiting() {
     this.#isNotifying = true;
-    while (this.#waiting.size > 0 && !this.closed.aborted) {
-      const changes = [...this.#waiting.values()];
-      this.#waiting.clear();
+    for (let failures = 0;this.#waiting.size > 0 && !this.closed.aborted; ) {
+      const changes = this.#takeWaiting();
       try {
-        await this.options.onChange?.(changes);
+        await this.options.onChange?.([...changes]);
+        this.#failedKeys.clear();
+        failures = 0;
       } catch (error) {
+        for (const { key } of changes)
+          this.#failedKeys.add(key);
+        this.#merge([...changes, ...this.#takeWaiting()]);
         await this.report(callbackError("onChange", error));
+        if (!await this.backOff(failures++))
+          break;
       }
     }
     this.#isNotifying = false;
@@ -11529,7 +11654,7 @@ class WatchMirror {
   constructor(source, options) {
     this.source = source;
     this.options = options;
-    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal, (failures) => this.#backOff(failures));
   }
   async open() {
     let __stack = [];
@@ -11602,7 +11727,6 @@ class WatchMirror {
       visit.call(self, entry, key, this);
   }
   async #follow() {
-    const { clock, random } = this.source.runtime;
     const { signal } = this.#closed;
     const onOutage = (error) => this.#fail(error);
     for (let failures = 0;!signal.aborted; failures++) {
@@ -11618,11 +11742,16 @@ class WatchMirror {
         if (signal.aborted || !this.#recover(HedgerowError.from(error)))
           return;
       }
-      const pauseMs = backoffMs(random, failures, PAUSE_MS5.first, PAUSE_MS5.longest);
-      const ended = anySignal(signal, this.source.shutdown);
-      await sleep(clock, pauseMs, ended.signal).catch(() => {});
-      ended.leave();
+      await this.#backOff(failures);
     }
+  }
+  async #backOff(earlierFailures) {
+    const { clock, random } = this.source.runtime;
+    const pauseMs = backoffMs(random, earlierFailures, PAUSE_MS5.first, PAUSE_MS5.longest);
+    const ended = anySignal(this.#closed.signal, this.source.shutdown);
+    await sleep(clock, pauseMs, ended.signal).catch(() => {});
+    ended.leave();
+    return !ended.signal.aborted;
   }
   #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
     for (const entry of entries) {
@@ -12865,30 +12994,34 @@ var RESTART_PAUSE_MS2 = 1000;
 
 class ClientWatches {
   options;
+  #calls;
   #client;
   #isRefusalLogged = false;
   #isOutageLogged = false;
   #addressCheck = null;
   constructor(options) {
     this.options = options;
-    this.#client = options.reportingClient((error) => this.#logRefusal(error));
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
+    this.#client = watchingClient(this.#calls);
   }
   watch(key, { fromId, initial, signal } = {}) {
-    const open = (ended) => {
-      const call = {
-        ...this.#callOf(ended),
-        initial,
-        awaitRetry: (error, isEstablished) => this.#awaitRetry(error, isEstablished, ended)
+    return withLeaveSignal((left) => {
+      const start = fromId === undefined ? this.#readStart(key, initial === true, signal, left) : undefined;
+      const open = (ended) => {
+        const readAgain = () => this.#readNewest(key, "erased", ended);
+        const call = { ...this.#callOf(ended), initial, start, readAgain };
+        return this.#client.watchLog({ key, fromId }, call);
       };
-      return this.#client.watchLog({ key, fromId }, call);
-    };
-    const { waits } = this.options;
-    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, ({ entry }) => entryFromWire(entry), waits));
+      const convert = ({ entry }) => entryFromWire(entry);
+      return this.#responsesOf(open, signal, left, convert, this.options.waits);
+    });
   }
   watchPrefix({ prefix, cursor = "", signal }) {
-    const open = (ended) => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(ended));
-    const { waits } = this.options;
-    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, batchFromWire, waits));
+    const follow = (from, left) => {
+      const open = (ended) => this.#client.watchPrefix({ prefix, cursor: from }, this.#callOf(ended));
+      return this.#responsesOf(open, signal, left, batchFromWire, this.options.waits);
+    };
+    return cursor === "" ? startPrefixWatch(this.#calls.watchStarts, { prefix, signal }, follow) : withLeaveSignal((left) => follow(cursor, left));
   }
   mirror(prefix, options) {
     const { runtime, logger, shutdown } = this.options;
@@ -12903,9 +13036,9 @@ class ClientWatches {
     return openMirror(source, options);
   }
   async* #watchForMirror({ prefix, cursor = "", signal }, onOutage) {
-    const { runtime, shutdown, reportingClient } = this.options;
+    const { runtime, shutdown, calls } = this.options;
     const { clock } = runtime;
-    const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
+    const client = watchingClient(calls.with({ onRetry: (cause) => onOutage(mirrorOutageError(cause)) }));
     let freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
     const call = {
@@ -12949,7 +13082,29 @@ class ClientWatches {
       }
     }
   }
-  async #awaitRetry(error, isEstablished, signal) {
+  #readStart(key, initial, caller, left) {
+    const byCaller = joinSignals(caller, left);
+    const { signal, leave } = joinSignals(this.options.waits.signal, byCaller.signal);
+    const read = this.#readNewest(key, initial ? "initial" : "new versions", signal).finally(() => {
+      leave();
+      byCaller.leave();
+    });
+    this.#calls.watchStarts.addKey(key, read, initial);
+    return read;
+  }
+  async #readNewest(key, reason, signal) {
+    for (;; ) {
+      try {
+        return await this.#calls.positionReads.readNewest(key, () => ({ signal }));
+      } catch (error) {
+        const isAddressRight = reason === "erased" || HedgerowError.is(error, "overloaded");
+        if (reason === "new versions" && !isAddressRight)
+          throw error;
+        await this.#awaitRetry(error, isAddressRight, signal);
+      }
+    }
+  }
+  async #awaitRetry(error, isAddressRight, signal) {
     let __stack = [];
     try {
       const { runtime, logger, shutdown } = this.options;
@@ -12957,7 +13112,7 @@ class ClientWatches {
         throw error;
       const wait = __using(__stack, new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown), 0);
       wait.check();
-      if (!isEstablished && !await wait.race(this.#checkAddress()))
+      if (!isAddressRight && !await wait.race(this.#checkAddress()))
         throw error;
       if (!this.#isOutageLogged && error.code !== "overloaded") {
         this.#isOutageLogged = true;
@@ -12990,6 +13145,9 @@ class ClientWatches {
     this.#isRefusalLogged = true;
     this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
   }
+}
+function watchingClient(calls) {
+  return clientOf(calls, calls.runtime.clock, new RequestChecker(null));
 }
 function mirrorOutageError(cause) {
   if (cause.code === "overloaded")
@@ -13099,7 +13257,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
       logger,
       shutdown,
       waits,
-      reportingClient: (onRetry) => clientWith({ onRetry })
+      calls
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
     transfers,

@@ -74,6 +74,23 @@ def test_an_exception_of_on_change_reaches_on_error_and_the_mirror_goes_on(
     assert "no pager" in caplog.text
 
 
+def test_after_on_change_has_raised_its_changes_come_again_with_the_newer_ones(cluster: Cluster) -> None:
+    failed, handled = list[object](), SimpleQueue[list[MirrorChange]]()
+
+    def on_change(changes: list[MirrorChange]) -> None:
+        if "new" not in values_of(changes):
+            failed.append(values_of(changes))
+            raise OSError("no cache")
+        handled.put(changes)
+
+    cluster.put("again/a", "0")
+    with cluster.mirror("again/", on_change=on_change):
+        cluster.transaction(put={"again/a": "1", "again/brief": "1"})
+        until(lambda: len(failed) >= 2)
+        cluster.transaction(put={"again/a": "2", "again/new": "2"}, delete=["again/brief"])
+        assert values_of(handled.get(timeout=LONG)) == {"a": ("0", "2"), "new": (None, "2"), "brief": ("1", None)}
+
+
 def test_in_the_background_async_callbacks_get_the_first_copy_and_the_close(node: Node) -> None:
     events = list[object]()
 

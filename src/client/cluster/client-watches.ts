@@ -8,7 +8,7 @@ import type {
   WatchOptions,
 } from "../../api/watches.ts";
 import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
-import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Entry, WatchLogResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import {
@@ -18,13 +18,17 @@ import {
   openMirror,
 } from "../../portable/mirror.ts";
 import type { ProgramWaits } from "../../portable/program-waits.ts";
+import { startPrefixWatch } from "../../portable/watch-starts.ts";
 import { asOutage, NEVER_MS } from "../../rpc/proxy-error.ts";
 import { joinSignals, withLeaveSignal } from "../../runtime/iteration.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { jumpDetector } from "../../runtime/web.ts";
 import type { HedgerowClient } from "../api.ts";
+import { clientOf } from "../client.ts";
+import type { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
+import { RequestChecker } from "../transport/request-checker.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import { StreamFreshness } from "../transport/stream-freshness.ts";
 import type { WatchLogOptions } from "../transport/watch-log.ts";
@@ -41,12 +45,15 @@ export interface ClientWatchesOptions {
   /** Aborts when the client is closed. */
   readonly shutdown: AbortSignal;
   readonly waits: ProgramWaits;
-  /** Returns a client that calls `onRetry` before it repeats a failed attempt. */
-  reportingClient(onRetry: (error: HedgerowError) => void): HedgerowClient;
+  readonly calls: Calls;
 }
+
+/** The reason for a read of a key's position: the start of a watch with or without `initial`, or an erased position. */
+type PositionRead = "initial" | "new versions" | "erased";
 
 /** The library's watches and mirrors, as streams of the client API. The caller has checked the kinds of all arguments. */
 export class ClientWatches {
+  readonly #calls: Calls;
   readonly #client: HedgerowClient;
   /** Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning. */
   #isRefusalLogged = false;
@@ -56,29 +63,33 @@ export class ClientWatches {
   #addressCheck: Promise<boolean> | null = null;
 
   constructor(private readonly options: ClientWatchesOptions) {
-    this.#client = options.reportingClient((error) => this.#logRefusal(error));
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
+    this.#client = watchingClient(this.#calls);
   }
 
   watch(key: string, { fromId, initial, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
-    const open = (ended: AbortSignal) => {
-      const call: WatchLogOptions = {
-        ...this.#callOf(ended),
-        initial,
-        awaitRetry: (error, isEstablished) => this.#awaitRetry(error, isEstablished, ended),
+    return withLeaveSignal((left) => {
+      const start =
+        fromId === undefined ? this.#readStart(key, initial === true, signal, left) : undefined;
+      const open = (ended: AbortSignal) => {
+        const readAgain = () => this.#readNewest(key, "erased", ended);
+        const call: WatchLogOptions = { ...this.#callOf(ended), initial, start, readAgain };
+        return this.#client.watchLog({ key, fromId }, call);
       };
-      return this.#client.watchLog({ key, fromId }, call);
-    };
-    const { waits } = this.options;
-    return withLeaveSignal((left) =>
-      this.#responsesOf(open, signal, left, ({ entry }) => entryFromWire(entry as Entry), waits),
-    );
+      const convert = ({ entry }: WatchLogResponse) => entryFromWire(entry as Entry);
+      return this.#responsesOf(open, signal, left, convert, this.options.waits);
+    });
   }
 
   watchPrefix({ prefix, cursor = "", signal }: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
-    const open = (ended: AbortSignal) =>
-      this.#client.watchPrefix({ prefix, cursor }, this.#callOf(ended));
-    const { waits } = this.options;
-    return withLeaveSignal((left) => this.#responsesOf(open, signal, left, batchFromWire, waits));
+    const follow = (from: string, left: AbortSignal) => {
+      const open = (ended: AbortSignal) =>
+        this.#client.watchPrefix({ prefix, cursor: from }, this.#callOf(ended));
+      return this.#responsesOf(open, signal, left, batchFromWire, this.options.waits);
+    };
+    return cursor === ""
+      ? startPrefixWatch(this.#calls.watchStarts, { prefix, signal }, follow)
+      : withLeaveSignal((left) => follow(cursor, left));
   }
 
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
@@ -102,9 +113,11 @@ export class ClientWatches {
     { prefix, cursor = "", signal }: PrefixWatchOptions & { readonly signal: AbortSignal },
     onOutage: (error: HedgerowError) => void,
   ): AsyncGenerator<MirrorBatch> {
-    const { runtime, shutdown, reportingClient } = this.options;
+    const { runtime, shutdown, calls } = this.options;
     const { clock } = runtime;
-    const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
+    const client = watchingClient(
+      calls.with({ onRetry: (cause) => onOutage(mirrorOutageError(cause)) }),
+    );
     let freshness = new StreamFreshness(clock);
     const hasJumped = jumpDetector(clock);
     const call: WatchCallOptions = {
@@ -158,8 +171,38 @@ export class ClientWatches {
     }
   }
 
+  /** Reads the position of a new watch at once, and holds this client's writes of the key meanwhile. */
+  #readStart(
+    key: string,
+    initial: boolean,
+    caller: AbortSignal | undefined,
+    left: AbortSignal,
+  ): Promise<Entry[]> {
+    const byCaller = joinSignals(caller, left);
+    const { signal, leave } = joinSignals(this.options.waits.signal, byCaller.signal);
+    const read = this.#readNewest(key, initial ? "initial" : "new versions", signal).finally(() => {
+      leave();
+      byCaller.leave();
+    });
+    this.#calls.watchStarts.addKey(key, read, initial);
+    return read;
+  }
+
+  /** A watch for new versions fails in an outage: if it started late, it would miss the versions until then. */
+  async #readNewest(key: string, reason: PositionRead, signal: AbortSignal): Promise<Entry[]> {
+    for (;;) {
+      try {
+        return await this.#calls.positionReads.readNewest(key, () => ({ signal }));
+      } catch (error) {
+        const isAddressRight = reason === "erased" || HedgerowError.is(error, "overloaded");
+        if (reason === "new versions" && !isAddressRight) throw error;
+        await this.#awaitRetry(error, isAddressRight, signal);
+      }
+    }
+  }
+
   /** Makes the pause after a failed read of a key. Throws the read's error if it is final, or the address may be wrong. */
-  async #awaitRetry(error: unknown, isEstablished: boolean, signal: AbortSignal): Promise<void> {
+  async #awaitRetry(error: unknown, isAddressRight: boolean, signal: AbortSignal): Promise<void> {
     const { runtime, logger, shutdown } = this.options;
     if (
       !HedgerowError.is(error) ||
@@ -169,7 +212,7 @@ export class ClientWatches {
       throw error;
     using wait = new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown);
     wait.check();
-    if (!isEstablished && !(await wait.race(this.#checkAddress()))) throw error;
+    if (!isAddressRight && !(await wait.race(this.#checkAddress()))) throw error;
     if (!this.#isOutageLogged && error.code !== "overloaded") {
       this.#isOutageLogged = true;
       logger.warn(
@@ -206,6 +249,10 @@ export class ClientWatches {
     this.#isRefusalLogged = true;
     this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
   }
+}
+
+function watchingClient(calls: Calls): HedgerowClient {
+  return clientOf(calls, calls.runtime.clock, new RequestChecker(null));
 }
 
 /** One code for all failures to reach a node, since a mirror reports each code. */

@@ -201,7 +201,7 @@ export function createRemoteParts(
       logger,
       shutdown,
       waits,
-      reportingClient: (onRetry) => clientWith({ onRetry }),
+      calls,
     }),
     messages: new ClientMessages({ client, timeoutMs, callers: () => attached()?.callers }),
     transfers,

@@ -16,10 +16,12 @@ import {
   HedgerowService,
   type PublishRequest,
   SendToOwnerOnceRequestSchema,
+  TransactRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
 import { retryWindowMs } from "../../portable/call-id.ts";
+import { WatchStarts } from "../../portable/watch-starts.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -76,6 +78,7 @@ export interface SharedCallParts {
   readonly requests: SharedRequests;
   /** null: each watch gets a stream of its own. */
   readonly feeds: ClientFeeds | null;
+  readonly watchStarts: WatchStarts;
 }
 
 /**
@@ -84,6 +87,7 @@ export interface SharedCallParts {
  */
 export class Calls {
   readonly watches: WatchOpener;
+  readonly watchStarts: WatchStarts;
   readonly #shared: SharedCallParts;
   readonly addresses: NodeAddresses;
   readonly #limiters: CallLimiters;
@@ -103,11 +107,13 @@ export class Calls {
       logTime = new LogTime(webRuntime().clock),
       requests = new SharedRequests(runtime.clock, shutdown),
       feeds = null,
+      watchStarts = new WatchStarts(runtime.clock),
     }: Partial<SharedCallParts> = {},
   ) {
     const { clock } = runtime;
-    this.#shared = { addresses, logTime, requests, feeds };
+    this.#shared = { addresses, logTime, requests, feeds, watchStarts };
     this.addresses = addresses;
+    this.watchStarts = watchStarts;
     this.#limiters = new CallLimiters(clock);
     const sender = new AttemptSender(options, clock, requests, feeds, shutdown);
     const retrier = new Retrier(options, runtime, addresses, sender);
@@ -222,6 +228,9 @@ export class Calls {
         ? this.#write(method, request, options, operation)
         : this.#send(method, request, options, operation);
     const call = () => make(send);
+    const { watchStarts } = this;
+    const started = watchStarts.isEmpty || !isWrite(method) ? null : awaitedBy(first, watchStarts);
+    if (started !== null) await operation.race(started);
     const limiter = this.#limiters.limiterOf(method, first);
     // A token function or interceptor may read the caller's context.
     return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
@@ -386,4 +395,12 @@ export class Calls {
   #withId<T extends Message>(method: DescMethodUnary, request: T): T {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
+}
+
+/** The starts of watches for which a request of Put, Transact, Delete or Purge must wait. */
+function awaitedBy(write: Message, starts: WatchStarts): Promise<unknown> | null {
+  if (isMessage(write, TransactRequestSchema))
+    return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
+  const { key, prefix } = write as Message & { readonly key: string; readonly prefix?: string };
+  return starts.before([key], prefix);
 }

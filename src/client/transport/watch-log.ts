@@ -17,11 +17,10 @@ import { resumedStream } from "./resumed-stream.ts";
 export interface WatchLogOptions extends CallOptions {
   /** Yields the current value first. Only for a request without `fromId`. Default false. */
   readonly initial?: boolean | undefined;
-  /**
-   * Called after a failed read of the key, if a later read would miss no version. The watch reads again, unless this
-   * rejects. `isEstablished`: a node has responded to the watch. Default: the watch fails.
-   */
-  readonly awaitRetry?: (error: unknown, isEstablished: boolean) => Promise<void>;
+  /** The key's newest versions at the start. Only for a request without `fromId`. Default: the watch reads them. */
+  readonly start?: Promise<Entry[]> | undefined;
+  /** Reads the key's newest versions after the watch's position was erased. Default: one read, which may fail the watch. */
+  readonly readAgain?: () => Promise<Entry[]>;
 }
 
 /**
@@ -32,7 +31,7 @@ export async function* watchLog(
   calls: Calls,
   clock: Clock,
   given: MessageInitShape<typeof WatchLogRequestSchema>,
-  { timeoutMs = Infinity, initial, awaitRetry, ...options }: WatchLogOptions,
+  { timeoutMs = Infinity, initial, start, readAgain, ...options }: WatchLogOptions,
 ): AsyncGenerator<WatchLogResponse, void, undefined> {
   const { key, fromId } = create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
@@ -41,18 +40,9 @@ export async function* watchLog(
     const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
     return { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
   };
-  const readNewest = async (isEstablished: boolean): Promise<Entry[]> => {
-    for (;;) {
-      try {
-        return await calls.positionReads.readNewest(key, callNow);
-      } catch (error) {
-        if (awaitRetry === undefined || !(initial || isEstablished)) throw error;
-        await awaitRetry(error, isEstablished);
-      }
-    }
-  };
+  const readNewest = () => calls.positionReads.readNewest(key, callNow);
   const position = new WatchPosition(fromId ?? "");
-  if (fromId === undefined) position.begin(await readNewest(false));
+  if (fromId === undefined) position.begin(await (start ?? readNewest()));
   if (initial && position.current)
     yield create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
@@ -67,7 +57,8 @@ export async function* watchLog(
     } catch (error) {
       // A node refuses a version that no longer exists.
       if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion) throw error;
-      if (!position.skipErased(await readNewest(true))) throw expiredError(key, position.fromId);
+      if (!position.skipErased(await (readAgain ?? readNewest)()))
+        throw expiredError(key, position.fromId);
     }
   }
 }

@@ -18,6 +18,7 @@ import type {
 } from "../../api/keys.ts";
 import { readKeyPage } from "./key-page.ts";
 import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
+import type { WatchStarts } from "../../portable/watch-starts.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import { OMITS_LARGE_VALUE, readPage, readVersions, type ValueLimit } from "./page.ts";
 import { readListPage } from "./snapshot.ts";
@@ -119,13 +120,18 @@ export class LogReader {
     return this.#watchers.watchPrefix(options);
   }
 
+  /** The watches for which writes must wait. */
+  get watchStarts(): WatchStarts {
+    return this.#watchers.starts;
+  }
+
   /** See HedgerowNode.mirror. */
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
     const { runtime, logger, shutdown } = this.options;
     if (options?.background) checkPrefix(prefix); // its watch would report that only to `onError`
     const source: MirrorSource = {
       runtime,
-      watch: (cursor, signal) => this.watchPrefix({ prefix, cursor, signal }),
+      watch: (cursor, signal) => this.#watchers.followPrefix({ prefix, cursor, signal }),
       logError: (error) => logMirrorError(logger, prefix, error),
       shutdown,
     };

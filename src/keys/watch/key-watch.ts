@@ -61,6 +61,17 @@ const START: KeyPosition = {
   completeAt: Number.NEGATIVE_INFINITY,
 };
 
+/** The result of a watcher's first read. */
+export interface KeyStart {
+  readonly position: KeyPosition;
+  /** The timeline that certainly has the position. */
+  readonly timeline: number;
+  /** With `initial`: the current value until the watcher yields it. */
+  readonly unread: StoredEntry[];
+}
+
+type KeyWatchOptions = WatchOptions & MovableWatch & MeteredWatch;
+
 /** One watcher of a key. It reads at its own pace, and keeps one page. */
 export class KeyWatch {
   /** The timeline that certainly has the watcher's position. */
@@ -74,28 +85,35 @@ export class KeyWatch {
     this.#timeline = options.promotions.timeline;
   }
 
-  /** See HedgerowNode.watch. */
+  /** Reads the position after which the watcher yields versions. */
+  async readStart(watch: KeyWatchOptions): Promise<KeyStart> {
+    const { fromId, initial } = watch;
+    const timeline = this.#timeline;
+    if (initial) {
+      const { rows, readAt } = await this.#retry(watch, () => this.#readCurrent());
+      const position = advance(START, rows, readAt);
+      return { position, timeline, unread: position.exists ? rows : [] };
+    }
+    const begin = () => this.#begin(fromId);
+    // A watch for new versions fails in an outage: if it started late, it would miss the versions until then.
+    const read = fromId === undefined ? this.operation.race(begin()) : this.#retry(watch, begin);
+    return { position: await read, timeline, unread: [] };
+  }
+
+  /** See HedgerowNode.watch. `started` is the result of an earlier `readStart`, perhaps of another `KeyWatch`. */
   async *versions(
-    watch: WatchOptions & MovableWatch & MeteredWatch,
+    watch: KeyWatchOptions,
+    started: Promise<KeyStart> = this.readStart(watch),
   ): AsyncGenerator<LogEntry, never, undefined> {
     const { target, operation } = this;
     const { runtime } = this.options;
-    const { fromId, initial, [PAGE_METER]: meter } = watch;
-    const maxOutageMs = watch[IS_MOVABLE] ? LASTING_OUTAGE_MS : Infinity;
-    const retry = <T>(read: () => Promise<T>) =>
-      readDespiteOutages(runtime, operation, read, maxOutageMs);
-    let position: KeyPosition;
-    if (initial) {
-      const { rows, readAt } = await retry(() => this.#readCurrent());
-      position = advance(START, rows, readAt);
-      if (position.exists) yield* rows.map(entryOf);
-    } else {
-      const begin = () => this.#begin(fromId);
-      // A watch for new versions fails in an outage: if it started late, it would miss the versions until then.
-      position = await (fromId === undefined ? operation.race(begin()) : retry(begin));
-    }
+    const meter = watch[PAGE_METER];
+    const start = await started;
+    let { position } = start;
+    this.#timeline = start.timeline;
+    while (start.unread.length > 0) yield entryOf(start.unread.pop() as StoredEntry);
     for (;;) {
-      const { page, signals, readAt } = await retry(() => this.#readAfter(position));
+      const { page, signals, readAt } = await this.#retry(watch, () => this.#readAfter(position));
       const { rows, more } = page;
       const paused = meter?.hold(rows) ?? null;
       if (paused !== null) {
@@ -111,6 +129,11 @@ export class KeyWatch {
       if (more) await sleep(runtime.clock, 0, operation.signal);
       else await operation.race(target.changedSince({ signals }));
     }
+  }
+
+  #retry<T>(watch: MovableWatch, read: () => Promise<T>): Promise<T> {
+    const maxOutageMs = watch[IS_MOVABLE] ? LASTING_OUTAGE_MS : Infinity;
+    return readDespiteOutages(this.options.runtime, this.operation, read, maxOutageMs);
   }
 
   /** Reads the newest version with its value. `rows` is empty if the key has no version. */

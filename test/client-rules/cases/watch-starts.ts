@@ -1,7 +1,7 @@
 // "Starting a key's watch" of src/client/transport/feed/DESIGN.md.
 import type { Case, Fields, Response, Step } from "../case.ts";
-import { entry, version, watchingKey } from "./items.ts";
-import { ABSENT } from "./responses.ts";
+import { entry, getsChanges, prefixRequest, version, watchingKey } from "./items.ts";
+import { ABSENT, WRITTEN } from "./responses.ts";
 
 const WITH_INITIAL: Step = { call: "watch", key: "k", initial: true };
 const NO_DATABASE = { error: "unavailable", saying: "the database is down" } as const;
@@ -30,7 +30,41 @@ const REFUSED_ROW: Step[] = [
 ];
 const REFUSAL: Step = { respondTo: "resumed", respond: { error: "invalid_argument" } };
 
+const putOf = (key: string): Step => ({ call: "put", key, as: "put" });
+const WRITES: Step[] = [
+  { request: "Put", afterMs: 0, respond: WRITTEN },
+  { returns: "v1", of: "put" },
+];
+
 export const WATCH_STARTS: readonly Case[] = [
+  {
+    name: "a put waits until an earlier watch of its key has its position, and a put of another key does not",
+    steps: [
+      { whenever: "WatchLog", respond: "opened" },
+      { call: "watch", key: "k", fromNow: true },
+      { request: "Get", as: "start", respond: "nothing" },
+      [putOf("other"), ...WRITES],
+      [putOf("k"), { passMs: 3_000 }],
+      [{ respondTo: "start", respond: ABSENT }, ...WRITES],
+    ],
+  },
+  {
+    name: "a put waits for the first batch of an earlier watch of its prefix",
+    steps: [
+      [{ call: "watchPrefix", key: "k/" }, prefixRequest("k/", null, "opened")],
+      [putOf("other"), ...WRITES],
+      [putOf("k/a"), { passMs: 1_000 }],
+      [...getsChanges("k/", 1), ...WRITES],
+    ],
+  },
+  {
+    name: "a watch that gets no first batch holds a put for only 2 s",
+    steps: [
+      [{ call: "watchPrefix", key: "k/" }, prefixRequest("k/", null, "opened")],
+      [putOf("k/a"), { request: "Put", afterMs: 2_000, respond: WRITTEN }],
+      { returns: "v1", of: "put" },
+    ],
+  },
   {
     name: "if a stream repeats the version before a noAppend row, the watch drops it",
     steps: [

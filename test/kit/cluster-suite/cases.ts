@@ -159,6 +159,63 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     }
   },
 
+  async "a watch that is iterated only after its client's writes yields each of them"({ a, name }) {
+    const key = `${name}/k`;
+    await a.put(key, "0");
+    const plain = a.watch(key);
+    const initial = a.watch(key, { initial: true });
+    const batches = a.watch({ prefix: `${name}/` });
+    await a.put(key, "1");
+    await a.transaction({ put: [{ key, value: "2" }] });
+    await a.delete(key);
+    async function* entries() {
+      for await (const batch of batches) yield* batch.entries;
+    }
+    const valuesOf = async (versions: AsyncIterable<{ readonly value: string }>) => {
+      const values: string[] = [];
+      for await (const { value } of versions) {
+        if (value === "end") break;
+        values.push(value);
+      }
+      return values;
+    };
+    const all = Promise.all([plain, initial, entries()].map(valuesOf));
+    await a.put(key, "end");
+    same(await all, [
+      ["1", "2", ""],
+      ["0", "1", "2", ""],
+      ["0", "1", "2", ""],
+    ]);
+  },
+
+  async "after onChange has thrown, its changes come again with the newer ones"({ a, name }) {
+    const [x, y, brief] = [`${name}/x`, `${name}/y`, `${name}/z`];
+    await a.put(x, "0");
+    let failures = 0;
+    let handled: (string | null)[][] = [];
+    const mirror = await a.mirror(name, {
+      onChange(changes) {
+        if (!changes.some(({ key }) => key === y)) throw new Error(`failure ${++failures}`);
+        handled = changes.map(({ key, previous, entry }) => [
+          key,
+          previous?.value ?? null,
+          entry?.value ?? null,
+        ]);
+      },
+    });
+    await a.transaction({ put: [x, brief].map((key) => ({ key, value: "1" })) });
+    await until("the changes come again", () => failures >= 2);
+    await a.transaction({ put: [x, y].map((key) => ({ key, value: "2" })), delete: [brief] });
+    await until("a call succeeds", () => handled.length > 0);
+    await mirror.close();
+    // A failed call may have handled the brief key, so its deletion comes too.
+    same(handled.sort(), [
+      [x, "0", "2"],
+      [y, null, "2"],
+      [brief, "1", null],
+    ]);
+  },
+
   async "a watch of a prefix continues at the cursor of a list"({ a, b, name }) {
     await a.put(`${name}/old`, "v");
     const { cursor } = await a.list({ prefix: name });

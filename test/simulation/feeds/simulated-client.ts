@@ -52,7 +52,7 @@ export class SimulatedClient {
     this.watches = new ClientWatches({
       ...{ runtime, logger, shutdown },
       waits: new ProgramWaits(clock, shutdown, "the client is closed"),
-      reportingClient: (onRetry) => clientOf(calls.with({ onRetry }), clock, checker),
+      calls,
     });
     this.topics = new ClientTopics({ clock, logger, calls, timeoutMs });
     const { authorization } = options;

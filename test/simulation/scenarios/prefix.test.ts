@@ -374,6 +374,18 @@ test("a mirror that cannot sync in time fails with the cause, and leaves no watc
   expect(node.core.log.stats.watching).toBe(0);
 });
 
+test("watches that are not iterated yet hold nothing, and their loops get all later changes", () => {
+  const [leader, node] = start();
+  const versions = node.core.log.watch("p/a");
+  const batches = node.core.log.reader.watchPrefix({ prefix: "p/" });
+  story.pass(60_000);
+  expect(node.core.log.stats.watching).toBe(0);
+  put(leader, "p/a");
+  expect(story.value(versions.next()).value.key).toBe("p/a");
+  expect(story.value(batches.next()).value).toMatchObject({ entries: [], synced: true });
+  expect(story.value(batches.next()).value.entries).toMatchObject([{ key: "p/a" }]);
+});
+
 test("a mirror outlasts a failing callback, and ends with `close` and with its node", () => {
   const [leader, node] = start();
   const codes: string[] = [];
@@ -390,7 +402,7 @@ test("a mirror outlasts a failing callback, and ends with `close` and with its n
   story.outcome(node.core.stop());
   story.pass(100);
   expect([codes, open.error?.code, open.size]).toEqual([
-    ["handler_failed", "stopped"],
+    ["handler_failed", "handler_failed", "stopped"], // the second call follows the first back-off
     "stopped",
     1,
   ]);

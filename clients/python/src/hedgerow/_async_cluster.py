@@ -326,7 +326,8 @@ class AsyncCluster:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
 
         With `initial` it yields the current value first, unless the key is absent or deleted. With either option it
-        waits for a database that is down. Without them its start then fails, like `get`.
+        waits for a database that is down. Without them its start then fails, like `get`. The watch starts at this call
+        if an event loop is running, so it yields this client's later writes.
 
         Example:
             async with cluster.watch("settings", initial=True) as versions:
@@ -337,7 +338,10 @@ class AsyncCluster:
         check_type(bool, initial=initial)
         if initial and from_id is not None:
             raise ValueError("initial and from_id exclude each other: remove one")
-        return AsyncWatch(lambda streams: KeyWatch(streams, key, from_id, initial), self._streams, until)
+        watch = AsyncWatch(lambda streams: KeyWatch(streams, key, from_id, initial), self._streams, until)
+        if from_id is None and (start := watch._start_now(may_start_late=initial)):
+            self._calls.watch_starts.add_key(key, start, initial)
+        return watch
 
     def watch_prefix(self, prefix: str, *, cursor: str = "", until: asyncio.Event | None = None) -> AsyncWatch[Batch]:
         """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.
@@ -347,7 +351,10 @@ class AsyncCluster:
                 print(batch.entries)
         """
         check_type(str, prefix=prefix, cursor=cursor)
-        return AsyncWatch(lambda streams: PrefixWatch(streams, prefix, cursor), self._streams, until)
+        watch = AsyncWatch(lambda streams: PrefixWatch(streams, prefix, cursor), self._streams, until)
+        if not cursor and (start := watch._start_now(may_start_late=True)):
+            self._calls.watch_starts.add_prefix(prefix, start)
+        return watch
 
     async def mirror(
         self,

@@ -364,13 +364,15 @@ class Cluster:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.
 
         With `initial` it yields the current value first, unless the key is absent or deleted. With either option it
-        waits for a database that is down. Without them its start then fails, like `get`.
+        waits for a database that is down. Without them its start then fails, like `get`. The watch starts at this call,
+        so it yields this client's later writes.
 
         Example:
             for entry in cluster.watch("settings", initial=True):
                 print(entry.value)
         """
-        return Watch(self._loop, self._async.watch(key, from_id=from_id, initial=initial, until=cast(Any, until)))
+        create = partial(self._async.watch, key, from_id=from_id, initial=initial, until=cast(Any, until))
+        return Watch(self._loop, self._loop.run_function(create))
 
     def watch_prefix(self, prefix: str, *, cursor: str = "", until: threading.Event | None = None) -> Watch[Batch]:
         """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.
@@ -379,7 +381,8 @@ class Cluster:
             for batch in cluster.watch_prefix("flags/"):
                 print(batch.entries)
         """
-        return Watch(self._loop, self._async.watch_prefix(prefix, cursor=cursor, until=cast(Any, until)))
+        create = partial(self._async.watch_prefix, prefix, cursor=cursor, until=cast(Any, until))
+        return Watch(self._loop, self._loop.run_function(create))
 
     def mirror(
         self,
@@ -400,7 +403,8 @@ class Cluster:
 
         Args:
             on_change: Called after each update of the copy, but for the first copy only with `background`. The mirror
-                does not wait for it: a busy callback gets each key's further changes as one.
+                does not wait for it: a busy callback gets each key's further changes as one. If it raises, its changes
+                come again after a back-off of up to 5 seconds, merged with newer ones.
             on_error: Called when the mirror loses sync, once for each code of an outage. It gets `handler_failed` for
                 an exception of `on_change`, and `stopped` when the client closes.
             timeout: Maximum wait for the first copy. Default: 30 seconds, or more if the client's timeout is longer.

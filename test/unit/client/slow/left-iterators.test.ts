@@ -78,19 +78,19 @@ test("while a node is silent, return ends each iterator of connect and createCli
   });
   await using client = connect({ addresses: url, logger, timeoutMs });
   const calls = createClient({ addresses: url, timeoutMs });
-  for (const items of [
-    client.scan("k"),
-    client.scanKeys("k"),
-    client.history("k"),
-    client.watch("k"),
-    calls.watchLog({ key: "k", fromId: "" }),
-    calls.watchPrefix({ prefix: "k" }),
-    calls.watchMembers({}),
-    calls.subscribe({ topic: "t" }),
-    calls.broadcast({}),
-    calls.spillRead({ name: "s" }),
+  for (const create of [
+    () => client.scan("k"),
+    () => client.scanKeys("k"),
+    () => client.history("k"),
+    () => client.watch("k"),
+    () => calls.watchLog({ key: "k", fromId: "" }),
+    () => calls.watchPrefix({ prefix: "k" }),
+    () => calls.watchMembers({}),
+    () => calls.subscribe({ topic: "t" }),
+    () => calls.broadcast({}),
+    () => calls.spillRead({ name: "s" }),
   ]) {
-    await expectReturnEndsWait(items, () => open === 1);
+    await expectReturnEndsWait(create(), () => open === 1);
     await until("the request is aborted", () => open === 0);
   }
 });

@@ -34,6 +34,7 @@ from .retry_rules import (
 )
 from .service import Request, Response, Service
 from .waiting_call import grace_of
+from .watch_starts import WatchStarts
 from .wire_errors import not_sent_error
 
 _DEFAULT_TIMEOUT = 10
@@ -108,6 +109,7 @@ class Calls:
         self.closed = Signal()
         self.waits = ProgramWaits()
         self.blocks = BlockMeter()
+        self.watch_starts = WatchStarts()
         self.connection = connections[0]
         """The current address."""
         self.in_progress: set[object] = set()
@@ -152,7 +154,8 @@ class Calls:
         if call.needs_valid_until and (valid_until := self._log_time.valid_until()):
             call.set_valid_until(valid_until)
         loop = loop_thread.loop_for_blocking()
-        if loop is None or idempotency == "at_most_once" or call.needs_valid_until:
+        may_wait = call.needs_valid_until or (call.is_write and bool(self.watch_starts))
+        if loop is None or idempotency == "at_most_once" or may_wait:
             return loop_thread.run(self._complete(call))
         self.in_progress.add(call)
         try:
@@ -268,6 +271,8 @@ class Calls:
         self.in_progress.add(call)
         try:
             self.closed.raise_if_set()
+            if call.is_write and self.watch_starts:
+                await self.watch_starts.wait_before(call.request, call.deadline)
             while True:
                 if call.pause is not None:
                     async with interrupted_by(self.closed):

@@ -21,7 +21,7 @@ _TIME_SLICE = 0.005
 
 
 class AsyncWatch(Generic[Item]):
-    """An iterator that starts at `async with`, or else at its first item. It ends with `close` or its `until`.
+    """An iterator that ends with `close`, its `async with` block, or its `until`.
 
     Within `async with` a canceled read, as by `wait_for`, changes nothing. Without it, the node stops sending
     until the next read, and the watch then continues at its position.
@@ -39,11 +39,56 @@ class AsyncWatch(Generic[Item]):
         self._reader: _Reader[Item] | None = None
         self._finalizer: weakref.finalize[Any, Any] | None = None
         self._slice_ends_at = 0.0
+        self._is_awaited = False
+        """Whether a read waits for the start."""
+        self._starting: asyncio.Task[None] | None = None
+        """Reads the position at the watch's creation."""
+        self._may_start_late = False
+        self._start_error: HedgerowError | None = None
+
+    def _start_now(self, *, may_start_late: bool) -> asyncio.Task[None] | None:
+        """Reads the position in the returned task. Without a running loop, the watch starts at its first use."""
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            return None
+        self._may_start_late = may_start_late
+        self._starting = self._streams.get().calls.start_task(self._read_position())
+        return self._starting
+
+    async def _read_position(self) -> None:
+        """Leaves the node unless a read waits. So a watch that is never iterated holds nothing there."""
+        try:
+            stream = await self._open()
+            try:
+                while not self._has_ended(stream) and not stream.try_read_position():
+                    await stream.wait()
+            finally:
+                if self._is_stopped():
+                    self._stop_reader()
+                elif not self._is_awaited:
+                    stream.suspend()
+        except HedgerowError as error:
+            self._start_error = error
+            self._stop_reader()
+        finally:
+            self._starting = None
+
+    async def _open_started(self) -> ResumedStream[Any, Item]:
+        if self._starting is not None and self._starting.get_loop() is asyncio.get_running_loop():
+            await asyncio.wait([self._starting])  # a canceled read must not cancel the start
+        if (error := self._start_error) is not None and not self._is_stopped():
+            self._close()
+            raise error
+        return await self._open()
 
     async def __aenter__(self) -> Self:
+        if self._may_start_late:  # the start may wait out an outage
+            self._is_entered = True
+            return self
         try:
             async with self._reading:
-                stream = await self._open()
+                stream = await self._open_started()
                 while not self._has_ended(stream) and not stream.try_start():
                     await stream.wait()
             if isinstance(stream, Subscription) and not stream.is_confirmed:
@@ -63,7 +108,11 @@ class AsyncWatch(Generic[Item]):
 
     async def __anext__(self) -> Item:
         async with self._reading:
-            stream = await self._open()
+            self._is_awaited = True
+            try:
+                stream = await self._open_started()
+            finally:
+                self._is_awaited = False
             try:
                 if now() > self._slice_ends_at:
                     await stream.streams.pacer.yield_turn()

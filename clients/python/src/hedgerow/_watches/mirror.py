@@ -15,15 +15,13 @@ from .._runtime.timers import Timer, sleep, time_limit
 from .._tasks import BackgroundGroup
 from .._types import Entry, MirrorChange
 from .freshness import MAX_LAG
-from .mirror_callbacks import MirrorCallbacks
+from .mirror_callbacks import FIRST_PAUSE, LONGEST_PAUSE, MirrorCallbacks
 from .mirror_entries import MirrorEntries
 from .streams import Streams
 from .watches import PrefixWatch
 
 FIRST_COPY_TIMEOUT = 30
 """Default seconds for a mirror's first copy. A large prefix needs longer than a call."""
-_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5
-"""Seconds before a failed watch starts again. Each start may cost the node a whole snapshot."""
 _MAX_PREFIX_BYTES = 4096
 """The nodes' limit for a prefix."""
 
@@ -137,7 +135,7 @@ class Mirror(Mapping[str, Entry]):
                     return
                 failures = 0 if self._error is None else failures + 1
                 self._fail(error)
-            await sleep(backoff(failures, _FIRST_PAUSE, _LONGEST_PAUSE))
+            await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
 
     async def _follow(self) -> None:
         """Watches without a cursor. The first synced state replaces all entries."""

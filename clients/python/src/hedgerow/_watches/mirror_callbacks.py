@@ -3,15 +3,21 @@
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import partial
 
 from .._errors import HedgerowError, closed_error, message_of
 from .._runtime.callbacks import Callback, is_interruption, log_failure, with_blocking_warning
-from .._runtime.signal import Signal
+from .._runtime.clock import backoff
+from .._runtime.signal import Signal, interrupted_by
+from .._runtime.timers import sleep
 from .._types import MirrorChange
 
 OnChange = Callable[[list[MirrorChange]], object]
 OnError = Callable[[HedgerowError], object]
+
+FIRST_PAUSE, LONGEST_PAUSE = 0.1, 5
+"""Seconds before a failed watch starts again, and before `on_change` gets failed changes again."""
 
 
 class MirrorCallbacks:
@@ -23,6 +29,8 @@ class MirrorCallbacks:
         self._on_error = None if on_error is None else with_blocking_warning(f"on_error of {self._what}", on_error)
         self._changes: dict[str, MirrorChange] = {}
         """The changes for the next call of `on_change`. Each key has one, so a slow callback fills no queue."""
+        self._failed_keys: set[str] = set()
+        """Keys of the calls that have failed since the last success. Such a call may have handled some of them."""
         self._errors: deque[HedgerowError] = deque()
         self._notifying: asyncio.Task[None] | None = None
         self._reporting: asyncio.Task[None] | None = None
@@ -36,12 +44,7 @@ class MirrorCallbacks:
 
     def notify(self, changes: Iterable[MirrorChange]) -> None:
         """Passes the changes to `on_change`. A busy callback later gets each key's changes as one."""
-        for change in changes:
-            previous = self._changes.get(change.key, change).previous
-            if previous is None and change.entry is None:  # the callback has never seen this key
-                self._changes.pop(change.key, None)
-            else:
-                self._changes[change.key] = MirrorChange(change.key, change.entry, previous)
+        self._merge(changes)
         if self._changes and self._on_change is not None and not _is_running(self._notifying):
             self._notifying = asyncio.create_task(self._deliver_changes(self._on_change))
 
@@ -66,17 +69,37 @@ class MirrorCallbacks:
         finally:  # a closing client waits only for a short time
             self._cancels_on_error.abort(closed_error())
 
+    def _merge(self, changes: Iterable[MirrorChange]) -> None:
+        for change in changes:
+            previous = self._changes.get(change.key, change).previous
+            if previous is not None or change.entry is not None:
+                self._changes[change.key] = MirrorChange(change.key, change.entry, previous)
+            elif change.key in self._failed_keys:
+                self._changes[change.key] = change
+            else:  # the callback has never seen this key
+                self._changes.pop(change.key, None)
+
     async def _deliver_changes(self, on_change: OnChange) -> None:
-        stop = self._cancels_on_change
-        while self._changes and not self._is_muted:
-            changes, self._changes = list(self._changes.values()), {}
-            error = await Callback(partial(on_change, changes), stop).error()
-            if error is not None and not (stop.is_set() and is_interruption(error)):
+        stop, failures = self._cancels_on_change, 0
+        while self._changes and not self._is_muted and not stop.is_set():
+            changes, self._changes = self._changes, {}
+            error = await Callback(partial(on_change, list(changes.values())), stop).error()
+            if error is None:
+                self._failed_keys.clear()
+                failures = 0
+            elif not (stop.is_set() and is_interruption(error)):
+                newer, self._changes = self._changes, changes
+                self._failed_keys.update(changes)
+                self._merge(newer.values())
                 problem = f"on_change of {self._what} failed"
                 log_failure(problem, error)
                 failure = HedgerowError("handler_failed", f"{problem}: {message_of(error)}")
                 failure.__cause__ = error
                 self.report(failure)
+                with suppress(HedgerowError):  # the mirror has ended
+                    async with interrupted_by(stop):
+                        await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
+                failures += 1
 
     async def _deliver_errors(self, on_error: OnError) -> None:
         while self._errors and not self._is_muted:

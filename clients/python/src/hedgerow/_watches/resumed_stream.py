@@ -63,6 +63,10 @@ class ResumedStream(ABC, Generic[Response, Item]):
         """Returns whether no later event can be missed. Otherwise the consumer must wait, and try again."""
         return True
 
+    def try_read_position(self) -> bool:
+        """Returns whether a suspended stream would continue at a fixed position. Otherwise wait, and try again."""
+        return True
+
     def wait(self) -> Awaitable[None]:
         if self._attempt is not None:
             return self._attempt.wait()

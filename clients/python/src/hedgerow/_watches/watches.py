@@ -73,6 +73,9 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
     def try_start(self) -> bool:
         return self._initial or self._position != "unread"
 
+    def try_read_position(self) -> bool:
+        return self._position != "unread"
+
     def wait(self) -> Awaitable[None]:
         return super().wait() if self._position == "known" else self._read_position()
 
@@ -154,8 +157,17 @@ class PrefixWatch(ResumedStream[PrefixResponse, Batch]):
         """Broken streams since the last response."""
         self._outages = 0
         """Consecutive responses with an outage."""
+        self._first: Batch | None = None
+        """The batch that has fixed the position, until the consumer takes it."""
+
+    def try_read_position(self) -> bool:
+        self._first = self.take()
+        return self._first is not None
 
     def take(self) -> Batch | None:
+        if (first := self._first) is not None:
+            self._first = None
+            return first
         while (response := self._take_response()) is not None:
             batch = self._batch_after(response) if isinstance(response, HedgerowError) else self._batch_of(response)
             if batch is None:

@@ -1,10 +1,18 @@
 import { showAccess } from "./actions.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { alarmCountsPoller, alarmListPoller, openActors } from "./alarms.ts";
-import { askForToken, call, metrics, readAccess, reasonOf, type Status } from "./api.ts";
+import {
+  askForToken,
+  call,
+  forgetPage,
+  metrics,
+  readAccess,
+  reasonOf,
+  type Status,
+} from "./api.ts";
 import { claimsPoller, openClaims, showLease } from "./claims.ts";
 import { addEvent, showStatus } from "./cluster.ts";
-import { byId, oneLine, row, show, showText } from "./dom.ts";
+import { byId, keyText, row, show, showText } from "./dom.ts";
 import { inboxPoller } from "./inbox.ts";
 import { keyPoller, openKey } from "./key-details.ts";
 import { keyOwnerPoller, openKeyOwner } from "./key-owner.ts";
@@ -33,6 +41,8 @@ const OPENERS: Readonly<Record<ViewName, readonly (() => void)[]>> = {
 
 let settings: Status["settings"];
 let isResponding = true;
+/** Whether the page has had a token without a scope, and so may show what a scope must not see. */
+let hasSeenAll = false;
 
 /** Reads the state in the node's memory, and its readiness. */
 const statusPoller = new Poller(async () => {
@@ -40,6 +50,8 @@ const statusPoller = new Poller(async () => {
   let status: Status | undefined;
   try {
     status = await call("Status", { askReadiness: true });
+    if (status.scope && hasSeenAll) forgetPage(); // the nodes' tokens have changed
+    hasSeenAll ||= !status.scope;
     showAccess(await readAccess());
     showStatus(status);
     showLeadingProcess(status.leader ?? "");
@@ -120,7 +132,7 @@ function openView(): void {
   }
   byId<HTMLDialogElement>("confirm").close();
   const selection = parameter("key") || parameter("name");
-  document.title = `${oneLine(selection) || current} · Hedgerow`;
+  document.title = `${keyText(selection) || current} · Hedgerow`;
   for (const open of OPENERS[current]) open();
 }
 

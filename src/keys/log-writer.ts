@@ -60,7 +60,6 @@ export class LogWriter {
   /** Direct writes need no leader, so they do not wait behind other writes. */
   readonly #directLimiter: CallLimiter;
   readonly #order = new WriteOrder();
-  #hasWarnedOfAnyVersion = false;
 
   constructor(private readonly options: LogWriterOptions) {
     const { runtime, shutdown } = options;
@@ -73,15 +72,17 @@ export class LogWriter {
     return this.#write("put", changes, conditionsOn(key, options), options);
   }
 
-  /** Like `put`, but refuses a state that would break its actor. */
+  /** Like `put`, but refuses the condition `-`, and a state that would break its actor. */
   putForUser(key: string, value: string, options: PutOptions = {}): Promise<PutResult> {
     const changes = [{ key, value, mark: markFor("put", options) }];
+    checkExactVersion("put", options.ifVersion);
     const unversioned = checkStates(changes, this.options.statePrefixes);
     return this.#write("put", changes, conditionsOn(key, options), options, undefined, unversioned);
   }
 
   /** Deletes or purges a key. */
   remove(what: Removal, key: string, options: DeleteOptions = {}): Promise<PutResult> {
+    checkExactVersion(what, options.ifVersion);
     const changes = [{ key, value: "", mark: TOMBSTONES[what] }];
     return this.#write(what, changes, conditionsOn(key, options), options);
   }
@@ -139,12 +140,13 @@ export class LogWriter {
     return this.#write("transaction", changes, conditions, options, queuedCall);
   }
 
-  /** Like `transact`, but refuses a state that would break its actor, unless an import restores it. */
+  /** Like `transact`, with the checks of `putForUser`. An import may restore any state. */
   transactForUser(
     transaction: Transaction,
     options: TransactionOptions & Restoration = {},
   ): Promise<PutResult> {
     const { changes, conditions } = partsOf(transaction);
+    for (const { version } of conditions) checkExactVersion("transaction", version);
     const unversioned = options[RESTORES] ? null : checkStates(changes, this.options.statePrefixes);
     return this.#write("transaction", changes, conditions, options, undefined, unversioned);
   }
@@ -162,7 +164,6 @@ export class LogWriter {
     let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
     if (queuedCall !== undefined) write = { ...write, queuedCall };
     checkWrite(write, entryLimitsOf(this.options));
-    if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     const { watchStarts } = reader;
     const started = watchStarts.isEmpty ? null : watchStarts.before(changes.map(({ key }) => key));
@@ -230,14 +231,6 @@ export class LogWriter {
     if (id !== undefined) checkEntryId(id);
     return id ?? this.options.runtime.random.id();
   }
-
-  #warnOfAnyVersion(): void {
-    if (this.#hasWarnedOfAnyVersion) return;
-    this.#hasWarnedOfAnyVersion = true;
-    this.options.logger.warn(
-      'the condition "-" holds after every noAppend put: pass the `version` of an entry, not its `id`',
-    );
-  }
 }
 
 function partsOf(transaction: Transaction): Pick<Write, "changes" | "conditions"> {
@@ -251,6 +244,13 @@ function partsOf(transaction: Transaction): Pick<Write, "changes" | "conditions"
   ];
   const conditions = (transaction.if ?? []).map(({ key, version }) => ({ key, version }));
   return { changes, conditions };
+}
+
+/** The id `-` as a condition would hold after every `noAppend` put, and so lose updates. */
+function checkExactVersion(what: string, version: string | undefined): void {
+  if (version !== NO_APPEND_ID) return;
+  const problem = 'the condition "-" would hold after every noAppend put';
+  throw usageError(`${what}: ${problem}: give the entry's version, not its id`);
 }
 
 function conditionsOn(key: string, { ifVersion }: DeleteOptions): Condition[] {

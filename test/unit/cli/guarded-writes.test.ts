@@ -145,3 +145,15 @@ test("an import restores any stored state, which a scope cannot imitate", async 
     code: "forbidden",
   });
 });
+
+test("the id of a noAppend put is refused as a condition, since it would match a newer value", async () => {
+  const { node } = await startStateNode([]);
+  const { id } = await node.put("count", "1", { noAppend: true });
+  await node.put("count", "2", { noAppend: true });
+  for (const write of [
+    () => node.put("count", "stale", { ifVersion: id }),
+    () => node.delete("count", { ifVersion: id }),
+    () => node.transaction({ if: [{ key: "count", version: id }], delete: ["count"] }),
+  ])
+    expect(await failureOf(write())).toMatchObject({ code: "invalid_argument" });
+});

@@ -289,6 +289,18 @@ spec:
             summary: Queued calls{{ with $labels.prefix }} under {{ . }}{{ end }} of {{ $labels.job }} are {{ $labels.phase }}.
             description: 'Their transactions have committed, but the calls have not taken effect. "hedgerow inbox" lists the keys and errors.'
             runbook: docs/operate/runbook.md#a-queued-call-is-stuck
+        # A table may be large on purpose, so this fires only while it grows.
+        - alert: HedgerowKeysGrow
+          expr: |
+            max by (namespace, job) (max_over_time(hedgerow_log_table_bytes[1h])) > 10e9
+              > 1.01 * max by (namespace, job) (max_over_time(hedgerow_log_table_bytes[1h] offset 1d))
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: The keys of {{ $labels.job }} take {{ $value | humanize }}B, and grow by over 1 % a day.
+            description: Keys keep all their versions. Limit them with HEDGEROW_KEEP_VERSIONS or HEDGEROW_KEEP_AGE, or give the database more space.
+            runbook: docs/operate/runbook.md#the-keys-table-grows
         - alert: HedgerowSpillNearlyFull
           expr: |
             sum by (namespace, job, medium) (hedgerow_spill_used_bytes)

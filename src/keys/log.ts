@@ -18,6 +18,7 @@ import { LogWriter } from "./log-writer.ts";
 import type { LogOptions, StoredLogOptions } from "./options.ts";
 import { Promotions } from "./promotions.ts";
 import { StatePrefixes } from "./state-prefixes/state-prefixes.ts";
+import { TableSize } from "./table-size.ts";
 
 /** The parts of a log that has a table. */
 interface LogParts {
@@ -27,6 +28,7 @@ interface LogParts {
   readonly server: CommitServer;
   readonly expiry: Expiry;
   readonly time: LogTimeReader;
+  readonly size: TableSize;
   readonly committers: readonly Committer[];
 }
 
@@ -81,6 +83,11 @@ export class Log {
   /** null without a log table. */
   get expiry(): Expiry | null {
     return this.#parts?.expiry ?? null;
+  }
+
+  /** null without a log table. */
+  get size(): TableSize | null {
+    return this.#parts?.size ?? null;
   }
 
   /** See LogWriter.put. */
@@ -175,6 +182,7 @@ function openParts(options: StoredLogOptions, commits: CommitObservers): LogPart
     reader,
     expiry,
     time: new LogTimeReader(options.store, logClock),
+    size: new TableSize(options.store, clock, options.logger),
     writer: new LogWriter({ ...options, format, sender, reader }),
     server: new CommitServer({ ...options, format, logClock, committer: fenced }),
     committers: [fenced, direct, forQueuedCalls],

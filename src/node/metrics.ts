@@ -171,6 +171,7 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
   const { gains, losses, renewals, failures, iterations } = lease.stats;
   const { expiredKeys, erasedKeys, deletedVersions, backlogSeconds } =
     log.expiry?.stats ?? NO_EXPIRY;
+  const tableBytes = isLeader ? log.size?.sample() : log.size?.forget();
   const renewedAt = lease.renewedAtMicros;
   const { held = 0, gained = 0, lost = 0, sessionsLost = 0 } = shards;
   return metrics`
@@ -206,6 +207,8 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       Versions that this node deleted as the leader, after a purge, under a state prefix, or by keepVersions and keepAge.
     gauge hedgerow_log_backlog_seconds ${by("work", backlogSeconds)}
       How long the leader's oldest unfinished expiry, erasure or cleaning (of old versions) has been due; 0 on other nodes.
+    gauge hedgerow_log_table_bytes ${tableBytes ?? []}
+      Size of the keys' table with all versions and indexes, read once a minute. Only the leader.
     gauge hedgerow_shards_held ${held} Shards whose keys this node owns.
     counter hedgerow_shard_transitions_total ${by("to", { gained, lost })}
       How often this node got a shard (gained) and gave one up (lost).

@@ -67,6 +67,7 @@ const CALLS = {
 export const STORE_CALLS = [
   "ping" as const,
   "identity" as const,
+  "log_size" as const,
   ...new Set(Object.values(CALLS).flatMap((names) => Object.values(names))),
 ];
 export type StoreCall = (typeof STORE_CALLS)[number];
@@ -78,6 +79,7 @@ export type StoreTracker = Pick<StoreCounts, "track">;
 export function countedStore(store: Store, counts: StoreTracker): Store {
   const { log, semaphores, servers } = store;
   const { acquireFree, renewAll } = store.lock;
+  const size = log?.size;
   const removeDrained = semaphores?.removeDrained;
   return {
     settings: countedCalls(store.settings, CALLS.settings, counts),
@@ -90,7 +92,11 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
       renewAll:
         renewAll && ((...given) => counts.track(CALLS.lock.renew, () => renewAll(...given))),
     },
-    log: log && { ...countedCalls(log, CALLS.log, counts), timeline: log.timeline },
+    log: log && {
+      ...countedCalls(log, CALLS.log, counts),
+      timeline: log.timeline,
+      size: size && ((...given) => counts.track("log_size", () => size(...given))),
+    },
     semaphores: semaphores && {
       hasOtherWriters: semaphores.hasOtherWriters,
       ...countedCalls(semaphores, CALLS.semaphores, counts),

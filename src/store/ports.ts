@@ -465,6 +465,8 @@ export interface LogStore {
    * is greater and the table has one order.
    */
   time(options?: CallOptions): Promise<number>;
+  /** The bytes that the log takes with its indexes, without a scan; null if the database does not report them. */
+  readonly size?: ((options?: CallOptions) => Promise<number | null>) | undefined;
   /**
    * Writes all rows or none. Refuses the commit if a condition does not hold, if a row's key and id exist, or if the
    * log's time is after `validUntil`. A `-` row replaces its predecessor. Throws `too_large` for more than

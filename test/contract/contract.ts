@@ -11,6 +11,7 @@ import { readerContract } from "./reader.ts";
 import { semaphoresContract } from "./semaphores.ts";
 import { settingsContract } from "./settings.ts";
 import { shardsContract } from "./shards.ts";
+import { sizeContract } from "./size.ts";
 import { tableOrderContract } from "./table-order.ts";
 import type { MakeWorld } from "./world.ts";
 
@@ -24,6 +25,7 @@ export function contract(name: string, makeWorld: MakeWorld): void {
     tableOrderContract(makeWorld);
     historyContract(makeWorld);
     keysContract(makeWorld);
+    if (!name.startsWith("memory")) sizeContract(name, makeWorld);
     readerContract(makeWorld);
     semaphoresContract(makeWorld);
     settingsContract(makeWorld);

@@ -14,6 +14,7 @@ import type { LockRow, Store } from "../../store/ports.ts";
 import { durationText } from "../values.ts";
 import { checkLogFormat } from "./log-format.ts";
 import { isNodeAt, takesConnections } from "./network.ts";
+import { checkTableSize } from "./table-size.ts";
 import { checkYieldRequests } from "./yield-requests.ts";
 import { checkRestoreHold } from "./restore-hold.ts";
 import { readRestoreHold } from "../../store/restore-hold.ts";
@@ -49,6 +50,7 @@ export async function checkStore(target: StoreTarget, runtime: Runtime): Promise
       ...(await checkOtherClusters(store, target.lockName)),
       ...checkRestoreHold(await readRestoreHold(store.settings, { timeoutMs: PING_TIMEOUT_MS })),
       ...(await checkLogFormat(store, { timeoutMs: PING_TIMEOUT_MS })),
+      ...(await checkTableSize(store.log, { timeoutMs: PING_TIMEOUT_MS })),
     ];
     return opened;
   };

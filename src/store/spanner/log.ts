@@ -18,6 +18,7 @@ import { checkFence, commitRows } from "./log-writes.ts";
 import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
 import { lookUp } from "./look-up.ts";
 import { readChanges, readNewest } from "./prefix-reads.ts";
+import { readTableSize } from "./table-size.ts";
 import { TimeIndex } from "./time-index.ts";
 import type { SnapshotReader } from "./transaction.ts";
 import { deleteVersions, type OldVersion, oldVersions } from "./trim.ts";
@@ -134,6 +135,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   return {
     abilities: async () => ABILITIES,
     time: end,
+    size: (options) => readTableSize(connection, logTable, options),
     end,
 
     async commit(commit, fence, options = {}) {

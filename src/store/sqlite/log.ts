@@ -32,6 +32,11 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
     `DELETE FROM "${logTable}" WHERE timestamp IN (SELECT timestamp FROM "${logTable}"
        WHERE key = +? AND timestamp < ? AND id IS NOT ? ORDER BY timestamp LIMIT +?)`,
   );
+  // The size of one table would need a scan, and the file's other tables stay small.
+  const countBytes = connection.prepareRead<{ readonly bytes: number }, []>(
+    `SELECT (page_count - freelist_count) * page_size AS bytes
+     FROM pragma_page_count, pragma_freelist_count, pragma_page_size`,
+  );
 
   function isNewest({ key, id, timestamp }: ExpectedVersion): boolean {
     const newest = findNthNewest.get(key, 0);
@@ -68,6 +73,8 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
     ...keyListReads(connection, logTable),
     ...changeReads(connection, logTable),
     abilities: async () => ABILITIES,
+    size: (options = {}) =>
+      connection.read("read the size", options, () => countBytes.get()?.bytes ?? null),
 
     async commit(commit, fence, options = {}) {
       checkCommit(commit, fence, ABILITIES);

@@ -71,7 +71,7 @@ async function openLeader(store: Store, stack: AsyncDisposableStack) {
     runtime: { ...runtime, clock: { ...clock, now: fastNow, schedule } },
     store: new Proxy(log, {
       get: (_, name: keyof LogStore) =>
-        name === "time" ? time : name === "timeline" ? undefined : log[name].bind(log),
+        name === "time" ? time : name === "timeline" ? undefined : log[name]?.bind(log),
     }),
     locks: store.lock,
     logger: silentLogger,

@@ -486,3 +486,15 @@ tests:
       - expr: count_over_time(ALERTS{alertstate="firing", prefix="burst/"}[30m])
         eval_time: 30m
         exp_samples: []
+
+  - name: a large table of keys alerts while it grows, also across a change of the leader
+    interval: 30m
+    input_series:
+      - { series: 'hedgerow_log_table_bytes{job="growing", instance="a"}', values: "11e9x20 stale" }
+      - { series: 'hedgerow_log_table_bytes{job="growing", instance="b"}', values: "_x21 12e9x40" }
+      - { series: 'hedgerow_log_table_bytes{job="steady", instance="a"}', values: "50e9x60" }
+      - { series: 'hedgerow_log_table_bytes{job="small", instance="a"}', values: "1e6+1e8x60" }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="HedgerowKeysGrow", alertstate="firing"})
+        eval_time: 26h
+        exp_samples: [{ labels: '{job="growing"}', value: 1 }]

@@ -61,6 +61,12 @@ export function postgresLog(
       return Number(row?.micros);
     },
 
+    async size(options = {}) {
+      const text = `SELECT pg_total_relation_size($1::text::regclass) + pg_total_relation_size($2::text::regclass) AS bytes`;
+      const [row] = await reads.read("read the size", options, text, [tables.log, tables.keys]);
+      return Number(row?.bytes);
+    },
+
     commit: (commit, fence, options = {}) => commits.commit(commit, fence, options),
 
     /** By default waits for abandoned commits, since the caller acts on the rows that it does not find. */

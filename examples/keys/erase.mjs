@@ -2,5 +2,5 @@
 import { connect } from "hedgerow-client";
 
 const cluster = connect("http://127.0.0.1:9090");
-const count = await cluster.purge({ prefix: "customers/7/" }); // without the last slash also customer 70
+const count = await cluster.purge({ prefix: "customers/7/" });
 console.log("erased", count, "keys");

@@ -328,7 +328,7 @@ export const COMMANDS: Commands = {
         retry: {
           summary: "run the failed and retrying alarms under a prefix now",
           details:
-            'Runs the failed and retrying alarms of all actors whose keys begin with PREFIX now. So orders/1 includes orders/10: for a single actor, use "hedgerow actor retry-alarm".',
+            'Runs the failed and retrying alarms of all actors whose keys begin with PREFIX now. For a single actor, use "hedgerow actor retry-alarm".',
           examples: ["alarms retry orders/"],
           load: () => import("./alarms/retry.ts"),
         },

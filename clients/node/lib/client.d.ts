@@ -59,8 +59,7 @@ interface PutResult {
 interface DeleteOptions extends TransactionOptions {
     /**
      * The `version` that the key's newest entry must have, or "" if the key must be absent or deleted. Otherwise the
-     * write throws `conflict`, whose `current` names the newest version. The version "-" matches any value that was put
-     * with `noAppend`.
+     * write throws `conflict`, whose `current` names the newest version.
      *
      * If an entry with this id and value exists already, the write succeeds without this check: it counts as a retry
      * after a lost response.

@@ -3,6 +3,7 @@ import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import type { SpanExporter } from "@opentelemetry/sdk-trace";
 import { messageOf, usageError } from "../errors.ts";
+import { decodeText } from "../runtime/decode-text.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { environmentVariable } from "../runtime/system.ts";
 import type { Logger } from "./logger.ts";
@@ -100,7 +101,9 @@ async function readPem(setting: string): Promise<Buffer | undefined> {
   const name = exporterVariable(setting);
   const path = environmentVariable(name);
   if (path === null) return undefined;
-  return readFile(path).catch((error: unknown) => {
-    throw usageError(`${name}: ${messageOf(error)}: give the path of a PEM file`);
-  });
+  return readFile(path)
+    .then((bytes) => Buffer.from(decodeText(bytes)))
+    .catch((error: unknown) => {
+      throw usageError(`${name}: ${messageOf(error)}: give the path of a PEM file`);
+    });
 }

@@ -1,6 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
 import { HedgerowError, messageOf } from "../errors.ts";
-import { decodeText } from "./text.ts";
+import { decodeText } from "./decode-text.ts";
 
 interface SecretFile {
   readonly text: string;

@@ -1,17 +1,5 @@
 // Common rules for reading text that people write, in files, flags or variables.
 
-/** Decodes a file in UTF-8 or UTF-16, without its byte order mark. Invalid bytes become U+FFFD. */
-export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes) as "utf-8").decode(bytes);
-}
-
-/** Detects UTF-16: such files begin with ASCII, whose other byte is 0. */
-export function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  return isBigEndian ? "utf-16be" : "utf-8";
-}
-
 interface TextLine {
   /** From 1. */
   readonly number: number;

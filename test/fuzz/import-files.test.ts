@@ -40,7 +40,7 @@ const files = fc
       JSON.stringify({ header: {}, kvs, count: kvs.length }, null, indent),
       JSON.stringify(items, null, indent),
     ];
-    const bytes = Buffer.from(mark + formats[format], encoding);
+    const bytes = Buffer.from((encoding === "utf8" ? mark : "\ufeff") + formats[format], encoding);
     return { entries, bytes: isPacked ? gzipSync(bytes) : bytes };
   });
 

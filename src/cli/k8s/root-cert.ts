@@ -1,4 +1,5 @@
 import { usageError } from "../../errors.ts";
+import { decodeText } from "../../runtime/decode-text.ts";
 
 /** Maximum size of the certificates. `kubectl apply` copies a ConfigMap into an annotation of at most 256 KiB. */
 const MAX_BYTES = 250 * 1024;
@@ -7,12 +8,14 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIF
 
 /** The certificates of a PEM file, without its other text, such as a private key. Throws `invalid_argument`. */
 export async function readRootCert(path: string): Promise<string> {
-  const text = await Bun.file(path)
-    .text()
+  const bytes = await Bun.file(path)
+    .bytes()
     .catch((error: NodeJS.ErrnoException) => {
       throw usageError(`--root-cert ${path} cannot be read (${error.code}): give a PEM file`);
     });
-  const pem = (text.match(CERTIFICATE) ?? []).join("\n").replace(/\s*[\r\n]\s*/g, "\n");
+  const pem = (decodeText(bytes).match(CERTIFICATE) ?? [])
+    .join("\n")
+    .replace(/\s*[\r\n]\s*/g, "\n");
   if (pem === "") throw usageError(`--root-cert ${path} has no certificate: give a PEM file`);
   if (pem.length > MAX_BYTES) {
     throw usageError(

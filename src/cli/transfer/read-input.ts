@@ -13,7 +13,7 @@ import { JsonReader } from "./json-reader.ts";
 import type { KeySpool, SpooledKey } from "./key-spool.ts";
 import type { ProgressLine } from "./progress-line.ts";
 import { readEntries } from "./read-entries.ts";
-import { utf8Chunks } from "./utf8-chunks.ts";
+import { utf8Chunks, withLineFeeds } from "./utf8-chunks.ts";
 
 /** Maximum characters of a key in a message. */
 const SHOWN_KEY_LENGTH = 200;
@@ -46,7 +46,7 @@ export async function readInput(
 ): Promise<InputSummary> {
   const chunks = fileChunks(context, file);
   try {
-    const reader = new JsonReader(utf8Chunks(unpackedChunks(chunks)));
+    const reader = new JsonReader(withLineFeeds(utf8Chunks(unpackedChunks(chunks))));
     let invalid = 0;
     let exportedAt: number | undefined;
     let digest = "";

@@ -1,7 +1,8 @@
 import { usageError } from "../../errors.ts";
-import { encodingOf } from "../../runtime/text.ts";
+import { encodingOf, ZERO_BYTES_PROBLEM } from "../../runtime/decode-text.ts";
 
 const BYTE_ORDER_MARK = Buffer.from("\ufeff");
+const CARRIAGE_RETURN = 0x0d;
 
 /** Takes chunks until they have at least `length` bytes, or end. */
 export async function readHead(chunks: AsyncIterator<Uint8Array>, length: number): Promise<Buffer> {
@@ -19,6 +20,7 @@ export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGene
   const head = await readHead(chunks, BYTE_ORDER_MARK.length);
   const encoding = encodingOf(head);
   if (encoding === "utf-8") {
+    if (head.subarray(0, 2).includes(0)) throw usageError(`the input ${ZERO_BYTES_PROBLEM}`);
     const hasMark = BYTE_ORDER_MARK.equals(head.subarray(0, BYTE_ORDER_MARK.length));
     yield head.subarray(hasMark ? BYTE_ORDER_MARK.length : 0);
     return yield* chunks;
@@ -35,4 +37,21 @@ export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGene
   yield convert(head);
   for await (const chunk of chunks) yield convert(chunk);
   yield convert();
+}
+
+/** Turns CRLF and CR into LF. JSON has these bytes only between its values, so no value changes. */
+export async function* withLineFeeds(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let followsReturn = false;
+  for await (const chunk of chunks) {
+    if (!followsReturn && !chunk.includes(CARRIAGE_RETURN)) {
+      yield chunk;
+    } else if (chunk.length > 0) {
+      const text = Buffer.from(chunk).toString("latin1");
+      const rest = followsReturn && text.startsWith("\n") ? text.slice(1) : text;
+      followsReturn = text.endsWith("\r");
+      yield Buffer.from(rest.replace(/\r\n?/g, "\n"), "latin1");
+    }
+  }
 }

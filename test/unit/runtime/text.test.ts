@@ -1,18 +1,18 @@
 import { expect, test } from "bun:test";
-import { contentLines, decodeText, settingText, shownUrl } from "../../../src/runtime/text.ts";
+import { decodeText } from "../../../src/runtime/decode-text.ts";
+import { contentLines, settingText, shownUrl } from "../../../src/runtime/text.ts";
 
-test("files may be UTF-8 or UTF-16, with or without a byte order mark", () => {
+test("files may be UTF-8 or UTF-16 with a byte order mark", () => {
   const text = "ro ключ\n";
   const utf16 = Buffer.from(text, "utf16le");
   const files = [
     Buffer.from(text),
     Buffer.from(`\ufeff${text}`),
-    utf16,
     Buffer.concat([Buffer.from([0xff, 0xfe]), utf16]),
-    Buffer.from(utf16).swap16(),
     Buffer.concat([Buffer.from([0xfe, 0xff]), Buffer.from(utf16).swap16()]),
   ];
   for (const file of files) expect(decodeText(file)).toBe(text);
+  expect(() => decodeText(utf16)).toThrow("save it as UTF-8");
   expect(decodeText(new Uint8Array())).toBe("");
   expect(decodeText(Uint8Array.of(0x61, 0xe9))).toBe("a\ufffd");
 });

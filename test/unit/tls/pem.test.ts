@@ -28,7 +28,7 @@ test.each<[string, (text: string) => string | Uint8Array]>([
   ["as it is", (text) => text],
   ["with a byte order mark", (text) => `\ufeff${text}`],
   ["in UTF-16", utf16],
-  ["in big-endian UTF-16 without a mark", (text) => Buffer.from(text, "utf16le").swap16()],
+  ["in big-endian UTF-16", (text) => utf16(text).swap16()],
   ["with CRLF", (text) => text.replaceAll("\n", "\r\n")],
   ["indented", (text) => text.replaceAll(/^/gm, "    ")],
   ["with \\n for newlines, in quotes", (text) => `"${text.replaceAll("\n", "\\n")}"`],

@@ -9,7 +9,8 @@ import {
   type UrlParameters,
   UrlProblem,
 } from "./parameters.ts";
-import { readFile, requiresTls, type TlsSettings, tlsSettings } from "./tls-settings.ts";
+import { readLoginFile } from "./read-file.ts";
+import { requiresTls, type TlsSettings, tlsSettings } from "./tls-settings.ts";
 import { refuseUnsupportedSettings } from "./unsupported-settings.ts";
 import { checkValues, hostLists, readUrl } from "./url.ts";
 import { checkUrlFile, withUrlFile } from "./url-file.ts";
@@ -141,7 +142,7 @@ function loginOf(parameters: UrlParameters): Pick<PostgresAddress, "user" | "pas
   const { password = "", password_file: file } = parameters;
   return {
     user: parameters.user || environmentVariable("USER") || "postgres",
-    password: () => (file ? readFile("password_file", file).trimEnd() : password),
+    password: () => (file ? readLoginFile("password_file", file) : password),
   };
 }
 

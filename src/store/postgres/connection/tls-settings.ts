@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { HedgerowError } from "../../../errors.ts";
 import { isLoopback } from "../../../runtime/hosts.ts";
 import { environmentVariable } from "../../../runtime/system.ts";
 import { bunSkipsCertificateChecks } from "../../../runtime/web.ts";
 import { sslMode, type UrlParameters } from "./parameters.ts";
+import { readFile } from "./read-file.ts";
 import { hostLists } from "./url.ts";
 
 /** sslmode, sslrootcert, sslcert, sslkey, sslpassword and channel_binding, as Bun takes them in a URL. */
@@ -81,14 +82,8 @@ export function tlsSettings(parameters: UrlParameters): TlsSettings {
   return { ...settings, ...(sslpassword && { sslpassword }) };
 }
 
-/** Reads the file that a parameter names. Throws `store_failed`. */
-export function readFile(parameter: string, file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    // A password_file without a slash may be the password itself.
-    const isShown = parameter !== "password_file" || file.includes("/");
-    const problem = `${parameter}${isShown ? ` ${file}` : ""} cannot be read (${(error as NodeJS.ErrnoException).code})`;
-    throw new HedgerowError("store_failed", `${problem}: check path and permissions`);
-  }
+/** The text of the root certificate, which Bun would not read after a byte order mark. Throws `store_failed`. */
+export function readRoot({ sslrootcert }: TlsSettings): string | undefined {
+  if (sslrootcert === undefined || sslrootcert === "system") return undefined;
+  return readFile("sslrootcert", sslrootcert);
 }

@@ -1,7 +1,7 @@
 // The parameter `url_file` names a file with the whole URL, which a secret store may replace at any time.
 import { HedgerowError } from "../../../errors.ts";
 import { type UrlParameters, UrlProblem } from "./parameters.ts";
-import { readFile } from "./tls-settings.ts";
+import { readLoginFile } from "./read-file.ts";
 import { checkValues, readUrl } from "./url.ts";
 
 /** The parameters that belong into the file. Beside `url_file` they would hide the file's changes. */
@@ -28,7 +28,7 @@ export function checkUrlFile(parameters: UrlParameters): void {
 export function withUrlFile(given: UrlParameters): UrlParameters {
   const { url_file: file } = given;
   if (file === undefined) return given;
-  const url = readFile("url_file", file).trim();
+  const url = readLoginFile("url_file", file).trim();
   try {
     if (!WHOLE_URL.test(url)) {
       const form = "postgres://USER:PASSWORD@HOST/DATABASE";

@@ -46,7 +46,7 @@ test.each(Object.entries(FORMATS))(
       marked,
       utf16(marked),
       utf16(marked).swap16(),
-      utf16(crlf),
+      text.replaceAll("\n", "\r"),
     ])
       expect(await run(["import"], saved)).toEqual({
         code: 0,
@@ -87,7 +87,7 @@ test("exports in a row, after jq and as gzip give the same keys", async () => {
     "ours after jq -cs": JSON.stringify(objectsOf(FORMATS.Hedgerow)),
     "of two systems": `${ours[0]}${etcd[2]}`,
     gzip: gzipSync(FORMATS.Hedgerow),
-    "gzip of UTF-16": gzipSync(Buffer.from(FORMATS.etcd, "utf16le")),
+    "gzip of UTF-16": gzipSync(Buffer.from(`\ufeff${FORMATS.etcd}`, "utf16le")),
     "gzip files in a row": Buffer.concat(ours.map((text) => gzipSync(text))),
   };
   let outcome = "created";
@@ -265,11 +265,14 @@ test.each<[string, string | Uint8Array]>([
     Buffer.concat([gzipSync(FORMATS.etcd), Buffer.from("\0secret")]),
   ],
   ["the input is packed as zstd: unpack it first", Bun.zstdCompressSync(FORMATS.Hedgerow)],
-  ["the input is damaged UTF-16", Buffer.from(HEADER, "utf16le").subarray(0, -1)],
+  ["the input is damaged UTF-16", Buffer.from(`\ufeff${HEADER}`, "utf16le").subarray(0, -1)],
+  ["the input has zero bytes", Buffer.from(HEADER, "utf16le")],
   ["etcd counted 2 keys, and the input has 1", etcdOf([{ key: "YQ==" }], 2)],
   ["line 1 has etcd's entry 2 without", etcdOf([{ key: "YQ==" }, { key: "?" }])],
   ["line 1 has entry 1 without Consul's", '[{"key":"a","value":"text","version":"1"}]'],
   ["line 7 is not valid JSON", FORMATS.Consul.replace("},", "}")],
+  ["line 7 is not valid JSON", FORMATS.Consul.replace("},", "}").replaceAll("\n", "\r")],
+  ["line 7 is not valid JSON", FORMATS.Consul.replace("},", "}").replaceAll("\n", "\r\n")],
 ])(
   "damaged input is refused before any call, also with --skip-invalid: %s",
   async (message, input) => {

@@ -66,7 +66,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.instance }} cannot use its token file, so removed tokens stay valid."
+            summary: "{{ $labels.instance }} has an invalid token file, so some clients may be refused."
             description: Correct the file. "hedgerow doctor" and the node's log name the line.
             runbook: docs/operate/runbook.md#a-client-is-refused
         - alert: HedgerowLeaderChangesOften

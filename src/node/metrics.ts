@@ -85,7 +85,7 @@ export function memberSideMetrics(measured: MeasuredNode): Family[] {
 function tokenMetrics({ problem, scopeRefusals }: TokenReport): Family[] {
   return metrics`
     gauge hedgerow_client_tokens_invalid ${Number(problem !== null)}
-      1 while the token file is invalid, so its previous tokens stay in use.
+      1 while the token file is invalid.
     counter hedgerow_scope_refusals_total ${by("scope", Object.fromEntries(scopeRefusals))}
       Calls, streams and feed items that this node refused or ended as outside a scope.`;
 }

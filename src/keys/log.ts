@@ -45,6 +45,8 @@ export class Log {
   readonly routes: readonly PeerRoute[];
   readonly statePrefixes: StatePrefixes;
   readonly commits = new CommitObservers();
+  /** null without a log table. */
+  readonly promotions: Promotions | null;
   readonly #parts: LogParts | null;
 
   constructor(options: LogOptions) {
@@ -52,6 +54,7 @@ export class Log {
       this.#open().expiry.purgeDue(seen, remainingMs);
     const promotions = options.store && new Promotions(options.store, options);
     const statePrefixes = new StatePrefixes(options);
+    this.promotions = promotions;
     this.statePrefixes = statePrefixes;
     this.#parts =
       promotions &&

@@ -13,7 +13,7 @@ import {
 import { LogClock } from "./commit/log-clock.ts";
 import { cursorExpiredError } from "./read/cursor.ts";
 
-/** Key of the records of promotions. The positions between a record's value and its timestamp are lost. */
+/** Key of the records of promotions and restores. The positions between a record's value and its timestamp are lost. */
 const PROMOTIONS_KEY = "__hedgerow/promotions";
 /** Maximum records that are read, newest first. */
 const MAX_RECORDS = 1_000;
@@ -31,7 +31,10 @@ export function checkNotLost(
   ranges: readonly LostRange[],
 ): void {
   if (ranges.some(({ after, before }) => position > after && position < before))
-    throw cursorExpiredError(what, "a failover of the database has lost writes before the cursor");
+    throw cursorExpiredError(
+      what,
+      "a failover or restore of the database has lost writes before the cursor",
+    );
 }
 
 /**
@@ -48,6 +51,7 @@ export class Promotions {
   #former = { seen: 0, time: 0 };
   /** The last timeline that needs no further record from this node. */
   #recorded = INITIAL_TIMELINE;
+  #isRestored = false;
 
   constructor(
     private readonly log: LogStore,
@@ -63,9 +67,34 @@ export class Promotions {
     return this.log.timeline?.current ?? INITIAL_TIMELINE;
   }
 
-  /** Reads the ranges of all promotions. Call it after the read whose position is in doubt. */
+  /** Whether the database has ever been restored. Positions may then be lost even on the first timeline. */
+  get isRestored(): boolean {
+    return this.#isRestored;
+  }
+
+  /**
+   * Records the restore with this id, unless a node has done so. Each node calls this before it serves, so the table still
+   * ends where the backup does. Throws the store's errors.
+   */
+  async recordRestore(restoreId: string): Promise<void> {
+    const { log, store } = this;
+    if (!(await log.abilities()).hasTableOrder) return;
+    this.#isRestored = true;
+    const id = `restore.${restoreId}`;
+    const end = await log.end();
+    if ((await log.read(PROMOTIONS_KEY, MAX_RECORDS)).some((record) => record.id === id)) return;
+    // Of several nodes that start at once, the store refuses all but one.
+    const rows = [{ key: PROMOTIONS_KEY, id, value: String(end), leader: this.options.self }];
+    const outcome = await store.commit(
+      { rows, expected: [], fences: [], validUntil: Infinity },
+      null,
+    );
+    if (outcome.kind === "failed") throw notRecordedError(outcome.errors.get(PROMOTIONS_KEY));
+  }
+
+  /** Reads the ranges of all promotions and restores. Call it after the read whose position is in doubt. */
   async readLostRanges(call: CallOptions): Promise<LostRange[]> {
-    if (this.timeline === INITIAL_TIMELINE) return [];
+    if (this.timeline === INITIAL_TIMELINE && !this.#isRestored) return [];
     const rest = timeLeft(this.options.runtime.clock, call);
     await this.#record("if-lost", rest);
     const records = await this.log.read(PROMOTIONS_KEY, MAX_RECORDS, rest());
@@ -191,6 +220,6 @@ export class Promotions {
 
 function notRecordedError(cause: unknown): HedgerowError {
   const message =
-    "the promoted database has confirmed no write yet: check it and its synchronous replicas";
+    "the promoted or restored database has confirmed no write yet: check it and its synchronous replicas";
   return new HedgerowError("unavailable", message, { cause });
 }

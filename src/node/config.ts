@@ -84,4 +84,6 @@ export interface NodeConfig extends Handlers {
   readonly onFatal?: ((error: Error) => unknown) | undefined;
   /** false only in the tests' control binary: no deadline checks and no fencing. */
   readonly protections: boolean;
+  /** The stored value of the `RestoreHold` at the start. Default: the database was never restored. */
+  readonly restoreSetting?: string | null | undefined;
 }

@@ -5,6 +5,7 @@ import { findShardCount } from "../owners/cluster-sharding.ts";
 import { ClusterId } from "../peers/cluster-id.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Store } from "../store/ports.ts";
+import { RESTORE_HOLD_SETTING } from "../store/restore-hold.ts";
 import type { CheckedOptions } from "./options/options.ts";
 
 type FindOptions = CheckedOptions & { readonly needsShards?: boolean };
@@ -43,7 +44,9 @@ export async function findCluster(checked: FindOptions, store: Store | null, clo
   const database = { lockTable, lockName, identity, servers, clock, logger };
   const cluster = new ClusterId(settings.label, database);
   await cluster.read();
-  return { settings, cluster };
+  // The read of the identity may have stored the hold. A node without a log table has no work to hold.
+  const restoreSetting = store.log && (await store.settings.read(RESTORE_HOLD_SETTING));
+  return { settings: { ...settings, restoreSetting }, cluster };
 }
 
 /** The settings that state prefixes or workers imply without `shards`; null if they imply none. */

@@ -35,7 +35,9 @@ export function holdCommand(
       }
       // Notice a restore now, or the first node would hold again after the release.
       await opened.identity({ signal });
-      const isChanged = await changeRestoreHold(opened.settings, isHeld, { signal });
+      const isChanged = await changeRestoreHold(opened.settings, isHeld, runtime.random, {
+        signal,
+      });
       if (config.json) return printJson(stdout, { store: shown, held: isHeld, changed: isChanged });
       stdout.write(`${describe(shown, isChanged)}\n`);
     }),

@@ -29,14 +29,16 @@ interface Step {
 export class PrefixWatch {
   /** Time by this node's clock at which the watcher was last at the table's end. */
   #completeAt = Number.NEGATIVE_INFINITY;
-  /** The timeline that certainly has the watcher's position. */
-  #timeline = INITIAL_TIMELINE;
+  /** The timeline that certainly has the watcher's position; null if there is none yet. */
+  #timeline: number | null;
 
   constructor(
     private readonly target: PrefixTarget,
     private readonly operation: Operation,
     private readonly options: StoredLogOptions,
-  ) {}
+  ) {
+    this.#timeline = options.promotions.isRestored ? null : INITIAL_TIMELINE;
+  }
 
   /** See HedgerowNode.watch. */
   async *batches(from = "", meter?: PageMeter): AsyncGenerator<WatchBatch, never, undefined> {

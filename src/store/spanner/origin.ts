@@ -1,7 +1,7 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { SettingStore } from "../ports.ts";
 import { settingRow } from "../reserved-names.ts";
-import { HELD, RESTORE_HOLD_SETTING } from "../restore-hold.ts";
+import { newHoldValue, RESTORE_HOLD_SETTING } from "../restore-hold.ts";
 import type { Connection } from "./connection.ts";
 import { insertOrUpdate } from "./values.ts";
 
@@ -15,14 +15,14 @@ export async function recordOrigin(
   lockTable: string,
   options: CallOptions,
 ): Promise<void> {
-  const { database } = connection;
+  const { database, runtime } = connection;
   if ((await settings.read(ORIGIN_SETTING, options)) === database) return;
   const origin = settingRow(ORIGIN_SETTING);
   await connection.readWrite("write the origin", options, async (transaction) => {
     const [[stored = null] = []] = await transaction.read(lockTable, [origin], ["writer"]);
     if (stored === database) return;
     transaction.write(insertOrUpdate(lockTable, { name: origin, writer: database }));
-    const hold = { name: settingRow(RESTORE_HOLD_SETTING), writer: HELD };
+    const hold = { name: settingRow(RESTORE_HOLD_SETTING), writer: newHoldValue(runtime.random) };
     if (stored !== null) transaction.write(insertOrUpdate(lockTable, hold));
   });
 }

@@ -1,6 +1,7 @@
 import { Database } from "bun:sqlite";
+import { systemRuntime } from "../../runtime/system.ts";
 import { settingRow } from "../reserved-names.ts";
-import { HELD, RESTORE_HOLD_SETTING } from "../restore-hold.ts";
+import { newHoldValue, RESTORE_HOLD_SETTING } from "../restore-hold.ts";
 import { fileError, storeError } from "./errors.ts";
 import { checkOwner } from "./schema.ts";
 import { checkWal, forgetWal } from "./wal-base.ts";
@@ -38,7 +39,7 @@ function storeHold(database: Database): void {
   );
   for (const { name } of lockTables.all()) {
     const table = `"${name.replaceAll('"', '""')}"`;
-    const hold = [settingRow(RESTORE_HOLD_SETTING), HELD];
+    const hold = [settingRow(RESTORE_HOLD_SETTING), newHoldValue(systemRuntime().random)];
     database.run(`INSERT OR REPLACE INTO ${table} (name, writer) VALUES (?, ?)`, hold);
   }
 }

@@ -1,7 +1,7 @@
 import type { Logger } from "../../../observe/logger.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import { settingRow } from "../../reserved-names.ts";
-import { HELD, RESTORE_HOLD_SETTING } from "../../restore-hold.ts";
+import { newHoldValue, RESTORE_HOLD_SETTING } from "../../restore-hold.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import type { PrimaryServer } from "../connection/server-reader.ts";
 import { DURABLE, TIMELINE } from "../sql.ts";
@@ -47,10 +47,11 @@ export async function adoptRows(
     ended AS (UPDATE ${lock} SET timeline = '' WHERE $4::boolean AND EXISTS (SELECT FROM origin)
       AND name <> $1 AND timeline <> ''),
     held AS (INSERT INTO ${lock} (name, token, heartbeat, timeline, lease_ms, writer)
-      SELECT $6::text, 0, 0, '', 0, '${HELD}' FROM origin WHERE $4::boolean
+      SELECT $6::text, 0, 0, '', 0, $7::text FROM origin WHERE $4::boolean
       ON CONFLICT (name) DO UPDATE SET writer = excluded.writer)
     SELECT name FROM origin`;
-  const values = [ORIGIN_ROW, origin, stored, isRestored, hasTimeline, HOLD_ROW];
+  const hold = [HOLD_ROW, newHoldValue(lane.runtime.random)];
+  const values = [ORIGIN_ROW, origin, stored, isRestored, hasTimeline, ...hold];
   const changed = await lane.writeIdempotent("write the origin", options, text, values);
   if (isRestored && changed.length > 0) {
     logger.warn("the tables come from another database: its leases, locks and sessions have ended");

@@ -19,7 +19,7 @@ describeWithEmulator("the origin of the tables", () => {
     // The emulator has no backups. A restored one has this row of the original.
     await store.settings.change("origin", database.path, `${database.path}-original`);
     expect([await isHeldAtStart(), await isHeldAtStart()]).toEqual([true, true]);
-    await changeRestoreHold(store.settings, false);
+    await changeRestoreHold(store.settings, false, options.runtime.random);
     expect(await isHeldAtStart()).toBe(false);
   });
 });

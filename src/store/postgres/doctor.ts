@@ -32,7 +32,10 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
     // One connection for the trial, and one that watches it.
     const lane = stack.adopt(standaloneLane(connector), (opened) => opened.close());
     const catalog = await readCatalog(lane, connector.address, options, CALL);
-    findings.push(...engineProblems(catalog).map(findingOf));
+    const engine = engineProblems(catalog, connector.address);
+    findings.push(...engine.map(findingOf));
+    if (engine.some(({ severity }) => severity === "fatal"))
+      return { findings, writtenMs: null, leader };
     const server = await readServer(lane);
     const replicas = server.isPooled ? await findPooledReplicas(connector, CALL) : [];
     // The other checks would fail at random.

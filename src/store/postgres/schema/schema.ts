@@ -3,6 +3,7 @@ import type { Logger } from "../../../observe/logger.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import type { TableNames } from "../../adapter.ts";
 import type { PostgresAddress } from "../connection/address.ts";
+import { settingsOfOptions } from "../connection/parameters.ts";
 import {
   type DatabaseCatalog,
   defaultGrantees,
@@ -34,6 +35,9 @@ const OTHER_ENGINES: Readonly<Record<string, string>> = {
   RisingWave: "RisingWave",
   QuestDB: "QuestDB",
 };
+
+/** The setting in `options` that accepts such an engine. All commands and older releases pass it on, unlike a new parameter. */
+const ANY_ENGINE = "hedgerow.any_engine";
 
 export interface SetupOptions extends TableNames {
   readonly logger?: Logger | undefined;
@@ -71,7 +75,10 @@ export async function createMissingTables(
   call: CallOptions,
 ): Promise<{ readonly catalog: DatabaseCatalog; readonly created: readonly string[] }> {
   const before = await readCatalog(lane, address, options, call);
-  for (const { problem, fix } of engineProblems(before)) options.logger?.warn(`${problem}: ${fix}`);
+  for (const { severity, problem, fix } of engineProblems(before, address)) {
+    if (severity === "fatal") throw setupError(problem, fix);
+    options.logger?.warn(`${problem}: ${fix}`);
+  }
   if (before.missing.length === 0) return { catalog: before, created: [] };
   const [fatal] = [...readOnlyProblems(before), ...encodingProblems(before)];
   if (fatal !== undefined) throw setupError(fatal.problem, fatal.fix);
@@ -150,11 +157,17 @@ export async function findProblems(
 }
 
 /** Found before the tables are created, since another engine may fail at that. */
-export function engineProblems({ version }: DatabaseCatalog): SetupProblem[] {
+export function engineProblems(
+  { version }: DatabaseCatalog,
+  { startup }: PostgresAddress,
+): SetupProblem[] {
   const [engine] = Object.entries(OTHER_ENGINES).find(([, mark]) => version.includes(mark)) ?? [];
   if (engine === undefined) return [];
   const problem = `the server is ${engine}, whose locks and isolation may allow two holders and lost writes`;
-  return [{ check: "engine", severity: "harmful", problem, fix: "use PostgreSQL itself" }];
+  if (settingsOfOptions(startup.options ?? "").get(ANY_ENGINE) === "on")
+    return [{ check: "engine", severity: "harmful", problem, fix: "use PostgreSQL itself" }];
+  const fix = `use PostgreSQL itself, or add options=--${ANY_ENGINE}%3Don to the URL to run without the guarantees`;
+  return [{ check: "engine", severity: "fatal", problem, fix }];
 }
 
 function readOnlyProblems({ isReadOnly }: DatabaseCatalog): SetupProblem[] {

@@ -485,13 +485,20 @@ describeWithPostgres("a server that only speaks PostgreSQL's protocol", () => {
   test.each([
     ["YugabyteDB", "PostgreSQL 11.2-YB-2.18.0.0-b0 on x86_64-pc-linux-gnu"],
     ["CockroachDB", "CockroachDB CCL v23.1.11 (x86_64-pc-linux-gnu)"],
-  ])("if it names itself %s, a node runs and warns, and doctor fails", async (engine, version) => {
-    const { url, sql } = await newDatabase();
-    await sql(`${remove("version")};
+  ])(
+    "if it names itself %s, a node starts only with the setting that its error names",
+    async (engine, version) => {
+      const { url, sql } = await newDatabase();
+      await sql(`${remove("version")};
       CREATE FUNCTION pg_catalog.version() RETURNS text LANGUAGE sql AS $$SELECT '${version}'$$`);
-    expect((await doctor(url())).failures).toStartWith(`engine: the server is ${engine}`);
-    expect(await put(url())).toEqual([expect.stringContaining(`the server is ${engine}`)]);
-  });
+      expect((await doctor(url())).failures).toStartWith(`engine: the server is ${engine}`);
+      const [, accepting] = /add (options=\S+) to the URL/.exec(await refusal(url())) ?? [];
+      expect(await sql("SELECT FROM pg_tables WHERE tablename = 'locktable'")).toHaveLength(0);
+      expect(await put(`${url()}${url().includes("?") ? "&" : "?"}${accepting}`)).toEqual([
+        expect.stringContaining(`the server is ${engine}`),
+      ]);
+    },
+  );
 
   test.each(["pg_postmaster_start_time", "pg_advisory_xact_lock(integer, integer)"])(
     "without %s, a node and doctor name the missing function",

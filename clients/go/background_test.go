@@ -2,6 +2,7 @@ package hedgerow_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"testing"
@@ -104,7 +105,7 @@ func TestScheduleThatBeginsInAnOutageIsDeclaredAfterIt(t *testing.T) {
 	receive(t, ran)
 }
 
-func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
+func TestSecondDeclarationOfAScheduleIsRefusedUnlessTheFirstHasEnded(t *testing.T) {
 	ctx, _ := begin(t)
 	var log logRecorder
 	client := must(hedgerow.Connect(hedgerow.Config{Addresses: addresses, Token: token, Logger: log.config().Logger}))
@@ -124,10 +125,7 @@ func TestSecondDeclarationOfAScheduleWarnsUnlessTheFirstHasEnded(t *testing.T) {
 	declare(ctx, "2 2 29 2 *")
 	expect(t, client.Schedule(first, "declared-again", "1 2 29 2 *", job), nil) // its goroutine may start after its end
 	expect(t, log.count("declared twice"), 0)
-	duplicate, endDuplicate := context.WithCancel(ctx)
-	declare(duplicate, "3 2 29 2 *")
-	expect(t, log.count("declared twice"), 1)
-	endDuplicate()
-	declare(ctx, "4 2 29 2 *")
-	expect(t, log.count("declared twice"), 2)
+	for range 2 {
+		expect(t, errors.Is(client.Schedule(ctx, "declared-again", "3 2 29 2 *", job), hedgerow.ErrInvalidArgument), true)
+	}
 }

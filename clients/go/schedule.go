@@ -38,9 +38,11 @@ type Run struct {
 // ScheduleOption changes the rules of a schedule.
 type ScheduleOption func(*schedule)
 
-// TimeZone sets the IANA name of the expression's zone, such as "Europe/Berlin". Default: the zone of TZ or
-// /etc/localtime. If that zone has no name: UTC, with a warning.
-func TimeZone(name string) ScheduleOption { return func(s *schedule) { s.timeZone = name } }
+// TimeZone sets the IANA name of the expression's zone, such as "Europe/Berlin". Default: the schedule's stored zone, or
+// else the zone of TZ or /etc/localtime.
+func TimeZone(name string) ScheduleOption {
+	return func(s *schedule) { s.timeZone, s.isProcessZone = name, false }
+}
 
 // Attempts sets the number of crashed attempts after which a run is given up. Default: 3.
 func Attempts(n int) ScheduleOption { return func(s *schedule) { s.attempts = n } }
@@ -67,6 +69,8 @@ type schedule struct {
 	attempts, retries    int
 	timeout, grace       time.Duration
 	catchUp              bool
+	// Whether the program has given no zone, so a stored one stays.
+	isProcessZone bool
 	// The context that the program has passed to Schedule.
 	caller context.Context
 	// Closed if the schedule has ended, and its job still runs jobStopTimeout after the end of the job's context.
@@ -113,23 +117,20 @@ type grantedAttempt struct {
 
 // Schedule runs job at each time of a cron expression, such as "30 2 * * *" or "@every 30s", in one of the processes
 // that declare the schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the
-// schedule ends. A panic in job fails the attempt, and is logged with its stack. If this client already runs a
-// schedule with this name, Schedule logs a warning, and either job may run.
+// schedule ends. A panic in job fails the attempt, and is logged with its stack.
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
-// returns and logs an error if its first request is refused, for example for a wrong expression. In two cases it logs
-// warnings and waits instead: while the client's access token does not allow the schedule's name, and while the
+// returns and logs an error if this client already runs a schedule with this name, or if its first request is refused,
+// for example for a wrong expression. In two cases it logs warnings and waits instead:
+// while the client's access token does not allow the schedule's name, and while the
 // expression has @every or L and a node has a release before 0.6.0.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
 	s := &schedule{
 		client: c, caller: ctx, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
-		name: name, cron: cron, job: job, timeZone: localZone(), attempts: 3, catchUp: true,
+		name: name, cron: cron, job: job, timeZone: localZone(), isProcessZone: true, attempts: 3, catchUp: true,
 	}
 	for _, option := range options {
 		option(s)
-	}
-	if s.timeZone == "" && localZone() == "" {
-		s.logger.Warn("the time zone of this process has no IANA name, so the schedule uses UTC: give TimeZone, or set TZ to a name such as Europe/Berlin")
 	}
 	if !c.jobs.enter() {
 		return nil
@@ -165,11 +166,10 @@ func (s *schedule) check() error {
 
 // run requests one attempt after another.
 func (s *schedule) run(ctx context.Context) error {
-	isDuplicate := s.client.schedules.add(ctx, s)
-	defer s.client.schedules.remove(s)
-	if isDuplicate {
-		s.logger.Warn("a schedule is declared twice in this client, and either job may run: give each job its own name")
+	if !s.client.schedules.add(ctx, s) {
+		return usageError("%s is declared twice: give each job its own name, or end the first schedule", s.what)
 	}
+	defer s.client.schedules.remove(s)
 	s.acquisitionID = rand.Text()
 	var outage failureFilter
 	for !hasEnded(ctx) {
@@ -218,7 +218,7 @@ func (s *schedule) awaitAttempt(ctx context.Context) (*grantedAttempt, error) {
 func (s *schedule) definition() *pb.AcquireRunRequest {
 	return &pb.AcquireRunRequest{
 		Name: s.name, Cron: s.cron, TimeZone: s.timeZone, Attempts: uint32(s.attempts), Retries: uint32(s.retries),
-		Timeout: optionalDuration(s.timeout), CatchUp: &s.catchUp, Worker: s.client.worker,
+		Timeout: optionalDuration(s.timeout), CatchUp: &s.catchUp, Worker: s.client.worker, IsProcessZone: &s.isProcessZone,
 	}
 }
 

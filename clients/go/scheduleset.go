@@ -48,22 +48,22 @@ func newScheduleSet(c *Client) *scheduleSet {
 	}
 }
 
-// add adds s, and reports whether another schedule has the same name. A schedule whose context has ended does not
-// count, since it starts no further job.
-func (set *scheduleSet) add(ctx context.Context, s *schedule) (isDuplicate bool) {
+// add adds s, unless another schedule has the same name. A schedule whose context has ended does not count, since it
+// starts no further job.
+func (set *scheduleSet) add(ctx context.Context, s *schedule) (isAdded bool) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
+	for _, otherCtx := range set.byName[s.name] {
+		if !hasEnded(otherCtx) && !hasEnded(ctx) {
+			return false
+		}
+	}
 	if set.byName[s.name] == nil {
 		set.byName[s.name] = map[*schedule]context.Context{}
 	}
 	set.byName[s.name][s] = ctx
 	set.count++
-	for other, otherCtx := range set.byName[s.name] {
-		if other != s && !hasEnded(otherCtx) {
-			return !hasEnded(ctx)
-		}
-	}
-	return false
+	return true
 }
 
 func (set *scheduleSet) remove(s *schedule) {

@@ -386,8 +386,8 @@ export interface Cluster extends AsyncDisposable {
    * If processes declare different expressions or zones, those of the process that started last apply to all, until
    * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
    * keys that begin with `__schedule/`. The returned function ends the schedule here, and signals its job after `graceMs`.
-   * Declaring a name that the same node or client still runs logs a warning. On a node, the second declaration waits until
-   * the first has ended. In a client, the second expression applies, and either job may run. Throws `invalid_argument`.
+   * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
+   * a step of 90 minutes, is refused unless the schedule has it already: the schedule then ends, with an error in the log.
    *
    * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
    * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.

@@ -17,7 +17,7 @@ export interface ScheduledRun {
 export type ScheduledJob = (run: ScheduledRun) => unknown;
 
 export interface ScheduleOptions {
-  /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the process's zone. */
+  /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the schedule's stored zone, or else the process's. */
   readonly timeZone?: string | undefined;
   /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
   readonly attempts?: number | undefined;

@@ -12,6 +12,7 @@ import { checkName } from "../limits.ts";
 import { ClientWorkers } from "./client-workers.ts";
 import { DueWaits, type WantedRun } from "./due-waits.ts";
 import { endRun } from "./end-run.ts";
+import { checkDeclaration, mayBeMistaken } from "./schedule-definition.ts";
 import { isRegainable, openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 import {
   type PollingProcess,
@@ -138,7 +139,8 @@ export class ClientRuns {
   }
 
   /**
-   * Waits for the next attempt, and begins it. Throws the error of the last poll if that failed.
+   * Waits for the next attempt, and begins it. Throws the error of the last poll if that failed, and that of
+   * `checkDeclaration`.
    *
    * While a member of an older release cannot parse the cron expression, a call with `waitMs` above 0 throws
    * `not_supported` within a second. Clients log that error and retry. A client's first call has no wait, and does not
@@ -148,7 +150,10 @@ export class ClientRuns {
     checkName(request.worker, "worker");
     if (request.acquisitionId) checkAcquisitionId(request.acquisitionId);
     using wait = this.#enterWait(call);
-    using used = this.workers.use(request.definition);
+    const { definition } = request;
+    if (!request.isDeclared && mayBeMistaken(definition))
+      checkDeclaration(definition, await this.parts.rows.state(definition.name, call));
+    using used = this.workers.use(definition);
     const { worker } = used;
     if (!request.isDeclared) worker.declare();
     const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
@@ -166,8 +171,7 @@ export class ClientRuns {
     }
     // Make the worker read the state again, since the client may report the attempt's end to another node.
     worker.wake();
-    const { name } = request.definition;
-    const leased = "held" in polled ? await this.#lease(name, polled, call) : polled;
+    const leased = "held" in polled ? await this.#lease(definition.name, polled, call) : polled;
     return { ...known, leased };
   }
 

@@ -1,5 +1,5 @@
 import type { CronTimetable } from "./cron-timetable.ts";
-import type { ScheduleDefinition } from "./schedule-definition.ts";
+import { declaredTimetable, type ScheduleDefinition } from "./schedule-definition.ts";
 import { type ScheduleParts, ScheduleWorker } from "./schedule-worker.ts";
 
 /**
@@ -72,7 +72,7 @@ export class ClientWorkers {
   declarationAgeMs(name: string, timetable: CronTimetable): number | undefined {
     const now = this.parts.runtime.clock.now();
     const ages = this.#entriesOf(name)
-      .filter(({ worker }) => worker.definition.timetable.equals(timetable))
+      .filter(({ worker }) => declaredTimetable(worker.definition, timetable).equals(timetable))
       .map(({ calls, askedAt }) => (calls > 0 ? 0 : now - askedAt));
     return ages.length === 0 ? undefined : Math.min(...ages);
   }

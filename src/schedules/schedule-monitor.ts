@@ -10,6 +10,7 @@ import type { ScheduleDefinition } from "./schedule-definition.ts";
 import type { ScheduleNotice, SchedulePlan } from "./schedule-plan.ts";
 import type { ScheduleState, StoredRun } from "./schedule-state.ts";
 import type { SharedSchedules } from "./shared-schedules.ts";
+import { outdatedZoneWarning } from "./zone-rules.ts";
 
 /** Maximum schedules whose statistics are kept in memory. Clients may create any number of schedules. */
 const MAX_SCHEDULES = 10_000;
@@ -45,8 +46,9 @@ export class ScheduleMonitor {
     this.#warner = new RateLimitedWarner(clock, logger);
   }
 
-  onDeclared({ name, warnings }: ScheduleDefinition): void {
-    for (const warning of warnings) this.log(name, ["warn", warning, {}]);
+  onDeclared({ name, timetable, mistakes }: ScheduleDefinition): void {
+    for (const warning of [...mistakes, outdatedZoneWarning(timetable.timeZone)])
+      if (warning !== null) this.log(name, ["warn", warning, {}]);
   }
 
   /** Called whenever a schedule's stored state was read or written. */

@@ -4,7 +4,7 @@ import { ABANDONED_AFTER_MS } from "./absence-meter.ts";
 import { isCopyAhead, isCopyOutdated } from "./older-releases.ts";
 import { withdrawRun } from "./end-run.ts";
 import { withCluster } from "./shared-schedules.ts";
-import type { ScheduleDefinition } from "./schedule-definition.ts";
+import { declaredTimetable, type ScheduleDefinition } from "./schedule-definition.ts";
 import { isPaused, withPauseChange } from "./schedule-pause.ts";
 import { RECENT_RUNS, type StoredSchedule } from "./schedule-rows.ts";
 import {
@@ -158,7 +158,12 @@ export class SchedulePlan {
 
   /** Whether the contender has declared another expression or zone than the stored one. */
   get isOverruled(): boolean {
-    return !this.timetable.equals(this.contender.definition.timetable);
+    return !this.timetable.equals(this.declared);
+  }
+
+  /** The contender's own expression and zone. */
+  get declared(): CronTimetable {
+    return declaredTimetable(this.contender.definition, this.timetable);
   }
 
   /** Time at which the contender must read the rows again. */
@@ -307,13 +312,13 @@ export class SchedulePlan {
    */
   #declare(): void {
     if (!this.isOverruled) return;
-    const { definition, address, isNew, hasLeft } = this.contender;
+    const { address, isNew, hasLeft } = this.contender;
     const { declaredBy } = this.state;
     const isAbandoned = this.#abandonedAt <= this.now;
     if (!isNew && !isAbandoned && (declaredBy === "" || !hasLeft(declaredBy))) return;
     this.refusal = this.contender.refusal;
     if (this.refusal !== null) return;
-    const { timetable } = definition;
+    const timetable = this.declared;
     // If the node that declared the stored expression has left, the contender may notice that only when it wakes for a
     // run, just after that run's time. So the new expression applies from a minute ago, and this run still happens. For
     // `@every` it applies from at most one interval ago.

@@ -473,12 +473,13 @@ export class ScheduleWorker {
   /** Logs once that another expression applies, and that the key `schedule/NAME` has a user's value. */
   #reportConflicts(plan: SchedulePlan): void {
     const { monitor } = this.parts;
-    const { name, timetable } = this.definition;
+    const { name } = this.definition;
     const isKeyForeign = plan.stored.progress === "foreign";
     if (isKeyForeign && !this.#isKeyForeign) monitor.log(name, ["warn", FOREIGN_KEY, {}]);
     this.#isKeyForeign = isKeyForeign;
     const overruledBy = plan.isOverruled && plan.refusal === null ? String(plan.timetable) : null;
     if (overruledBy !== null && overruledBy !== this.overruledBy) {
+      const timetable = plan.declared;
       // Different expressions are normal during a rollout that changes one. Different zones are a mistake, and get a
       // warning.
       const level = timetable.hasZoneOf(plan.timetable) ? "info" : "warn";

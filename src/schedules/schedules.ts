@@ -1,4 +1,5 @@
-import { HedgerowError, messageOf } from "../errors.ts";
+import { declaredTwiceError } from "../api/checks/schedules.ts";
+import { errorFields, HedgerowError, messageOf } from "../errors.ts";
 import { CALL_BOUNDS, CallLimiter } from "../concurrency/call-limiter.ts";
 import type { Leadership } from "../lease/lease.ts";
 import type { Log } from "../keys/log.ts";
@@ -9,13 +10,20 @@ import type { ProgramWaits } from "../portable/program-waits.ts";
 import type { ProgramWork } from "../portable/program-work.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
+import { sleep } from "../runtime/operation.ts";
 import type { ScheduledJob, ScheduleOptions } from "../api/schedules.ts";
 import type { Declaration } from "./absence-meter.ts";
 import { ClientRuns } from "./client-runs.ts";
 import { CronTimetable } from "./cron-timetable.ts";
 import { type LocalSchedule, runJob } from "./run-job.ts";
 import { ScheduleAdmin, type ScheduleAdminOptions } from "./schedule-admin.ts";
-import { defineSchedule } from "./schedule-definition.ts";
+import {
+  checkDeclaration,
+  declaredTimetable,
+  defineSchedule,
+  mayBeMistaken,
+  type ScheduleDefinition,
+} from "./schedule-definition.ts";
 import { ScheduleMonitor } from "./schedule-monitor.ts";
 import { SchedulePeers, type SchedulePeersOptions } from "./schedule-peers.ts";
 import { ScheduleRows } from "./schedule-rows.ts";
@@ -31,10 +39,11 @@ import { SharedSchedules } from "./shared-schedules.ts";
 const POLL_BOUNDS = { ...CALL_BOUNDS, running: 64, waiting: Infinity };
 /** Milliseconds that a stop waits for the outcomes of its jobs to be written. */
 const RECORD_MS = 1_000;
+/** Milliseconds before a failed read of a schedule's state is retried. */
+const READ_RETRY_MS = 1_000;
 
 const EMPTY_NAME = "a schedule has an empty name: give it one";
-const DECLARED_TWICE =
-  "a schedule is declared twice on this node, and only the first job runs: give each job its own name";
+const REFUSED = "the schedule was refused, and does not run";
 
 export interface SchedulesOptions
   extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "locks" | "lockRows" | "restoreHold"> {
@@ -68,8 +77,8 @@ export class Schedules {
    * worker may still wait for its last job, but begins no further one.
    */
   readonly #workersByName = new Map<string, ScheduleWorker>();
-  /** The program's declarations by name, oldest first. Only the first of each name has a worker. */
-  readonly #declared = new Map<string, readonly LocalSchedule[]>();
+  /** The program's schedules that have not ended, by name. */
+  readonly #declared = new Map<string, ScheduleDefinition>();
   readonly #abandoned: AbandonedHandlers;
   readonly #stopping = new AbortController();
   /** Aborts when the program's own schedules end for a stop. The node may still serve for a while, so no job counts as stuck yet. */
@@ -100,7 +109,7 @@ export class Schedules {
       lockRows,
       stopping,
       declaredNames: () => this.#declared.keys(),
-      declaredTimetable: (name) => this.#declared.get(name)?.[0]?.definition.timetable,
+      declaredTimetable: (name) => this.#declared.get(name)?.timetable,
     });
     this.survey = new ScheduleSurvey({
       clock: runtime.clock,
@@ -124,8 +133,8 @@ export class Schedules {
   }
 
   /**
-   * Declares a schedule. The returned function ends it on this node, as the node's stop does. A second declaration of a
-   * name waits until the first has ended. Throws `invalid_argument` or `too_large`.
+   * Declares a schedule. The returned function ends it on this node, as the node's stop does. It also ends, with
+   * an error in the log, if `checkDeclaration` refuses it. Throws `invalid_argument` or `too_large`.
    */
   add(
     name: string,
@@ -135,7 +144,7 @@ export class Schedules {
     work?: ProgramWork,
   ): () => void {
     const definition = defineSchedule(name, cron, options);
-    this.monitor.onDeclared(definition);
+    if (this.#declared.has(name)) throw declaredTwiceError(name);
     const end = new AbortController();
     const schedule: LocalSchedule = {
       definition,
@@ -146,18 +155,14 @@ export class Schedules {
       work,
       shutdown: this.options.shutdown,
     };
-    const earlier = this.#declared.get(name) ?? [];
-    this.#declared.set(name, [...earlier, schedule]);
-    // An empty name or a second declaration of a name is a mistake, but only gets a warning. Older releases accepted
-    // both, and an error would break existing programs.
+    this.#declared.set(name, definition);
     if (name === "") this.monitor.log(name, ["warn", EMPTY_NAME, {}]);
-    if (earlier.length > 0) this.monitor.log(name, ["warn", DECLARED_TWICE, { waiting: cron }]);
-    else this.#startWorker(schedule);
+    this.#startWorker(schedule, end);
     const { signal: ownEnded } = this.#ownEnded;
     const unfollow = onAbort(ownEnded, () => end.abort(ownEnded.reason));
     onAbort(end.signal, () => {
       unfollow();
-      this.#remove(schedule);
+      this.#declared.delete(name);
     });
     if (ownEnded.aborted) end.abort(ownEnded.reason);
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
@@ -186,32 +191,31 @@ export class Schedules {
    */
   declarationAgeMs({ name, cron, timeZone }: Declaration): number | undefined {
     const timetable = CronTimetable.parse(cron, timeZone);
-    if (this.#declared.get(name)?.[0]?.definition.timetable.equals(timetable)) return 0;
+    const own = this.#declared.get(name);
+    if (own !== undefined && declaredTimetable(own, timetable).equals(timetable)) return 0;
     return this.clients.workers.declarationAgeMs(name, timetable);
   }
 
-  #remove(schedule: LocalSchedule): void {
-    const { name } = schedule.definition;
-    const all = this.#declared.get(name) ?? [];
-    const [next, ...later] = all.filter((each) => each !== schedule);
-    if (next === undefined) return void this.#declared.delete(name);
-    this.#declared.set(name, [next, ...later]);
-    if (next !== all[0] && !this.#ownEnded.signal.aborted) this.#startWorker(next);
-  }
-
-  #startWorker(schedule: LocalSchedule): void {
+  #startWorker(schedule: LocalSchedule, end: AbortController): void {
     const worker = new ScheduleWorker(schedule.definition, this.options.self, this.#parts);
     const { name } = schedule.definition;
     this.#workersByName.set(name, worker);
-    const ended = this.#work(worker, schedule).finally(() => {
+    const ended = this.#work(worker, schedule, end).finally(() => {
       this.#workers.delete(worker);
       if (this.#workersByName.get(name) === worker) this.#workersByName.delete(name);
     });
     this.#workers.set(worker, ended);
   }
 
-  async #work(worker: ScheduleWorker, schedule: LocalSchedule): Promise<void> {
+  async #work(
+    worker: ScheduleWorker,
+    schedule: LocalSchedule,
+    end: AbortController,
+  ): Promise<void> {
     const { name, logger } = this.options;
+    if (mayBeMistaken(schedule.definition)) await this.#endIfMistaken(schedule.definition, end);
+    if (end.signal.aborted) return;
+    this.monitor.onDeclared(schedule.definition);
     worker.declare();
     try {
       for (;;) {
@@ -223,6 +227,24 @@ export class Schedules {
       }
     } catch (error) {
       logger.error("schedule ended", { schedule: worker.definition.name, error: messageOf(error) });
+    }
+  }
+
+  /** Compares the declaration with the stored state, and retries the read until the schedule ends. */
+  async #endIfMistaken(definition: ScheduleDefinition, end: AbortController): Promise<void> {
+    const { name } = definition;
+    const { signal } = end;
+    while (!signal.aborted) {
+      try {
+        return checkDeclaration(definition, await this.#parts.rows.state(name, { signal }));
+      } catch (error) {
+        if (HedgerowError.is(error, "invalid_argument")) {
+          this.options.logger.error(REFUSED, { schedule: name, ...errorFields(error) });
+          return end.abort(error);
+        }
+        if (!signal.aborted) this.monitor.onCallFailed(name, error);
+      }
+      await sleep(this.options.runtime.clock, READ_RETRY_MS, signal).catch(() => {}); // the loop checks the signal
     }
   }
 

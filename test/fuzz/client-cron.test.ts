@@ -15,11 +15,10 @@ const VALID = [
   "@every 1h30m",
 ];
 
-/** Older releases accept what Bun accepts. */
+/** Older releases accept what Bun finds a time for. */
 function isReadByBun(cron: string): boolean {
   try {
-    Bun.cron.parse(cron.trim().split(/\s+/).join(" "), 0, { tz: "UTC" });
-    return true;
+    return Bun.cron.parse(cron.trim().split(/\s+/).join(" "), 0, { tz: "UTC" }) !== null;
   } catch {
     return false;
   }

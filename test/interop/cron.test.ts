@@ -55,7 +55,7 @@ function definitionOf(cron: string): ScheduleDefinition | null {
 }
 
 test(
-  "next times in UTC equal those of robfig/cron, unless a warning names Kubernetes",
+  "next times in UTC equal those of robfig/cron, unless the expression is refused for that difference",
   async () => {
     const folder = await temporaryFolder();
     await Bun.write(join(folder, "main.go"), Bun.file(join(import.meta.dir, "cron/next.go")));
@@ -77,7 +77,7 @@ test(
           time = definition.timetable.next(time);
           return time / 1e3;
         });
-        return [{ cron, isEqual: times.join(" ") === lines[i], said: definition.warnings.join() }];
+        return [{ cron, isEqual: times.join(" ") === lines[i], said: definition.mistakes.join() }];
       })
       .slice(0, EXPRESSIONS);
     expect(compared).toHaveLength(EXPRESSIONS);

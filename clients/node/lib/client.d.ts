@@ -859,7 +859,7 @@ interface ScheduledRun {
 }
 type ScheduledJob = (run: ScheduledRun) => unknown;
 interface ScheduleOptions {
-    /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the process's zone. */
+    /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the schedule's stored zone, or else the process's. */
     readonly timeZone?: string | undefined;
     /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
     readonly attempts?: number | undefined;
@@ -1266,8 +1266,8 @@ interface Cluster extends AsyncDisposable {
      * If processes declare different expressions or zones, those of the process that started last apply to all, until
      * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
      * keys that begin with `__schedule/`. The returned function ends the schedule here, and signals its job after `graceMs`.
-     * Declaring a name that the same node or client still runs logs a warning. On a node, the second declaration waits until
-     * the first has ended. In a client, the second expression applies, and either job may run. Throws `invalid_argument`.
+     * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
+     * a step of 90 minutes, is refused unless the schedule has it already: the schedule then ends, with an error in the log.
      *
      * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
      * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.

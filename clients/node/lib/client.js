@@ -8944,9 +8944,9 @@ function scheduleRules(name, options) {
   const limitMs = timeoutMs === Infinity ? null : timeoutMs;
   return { name, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
 }
-function unnamedZoneWarning(usedZone) {
-  const problem = `the time zone of this process has no IANA name, so the schedule uses ${usedZone}`;
-  return `${problem}: give timeZone, or set TZ to a name such as Europe/Berlin`;
+function declaredTwiceError(name) {
+  const fix = "give each job its own name, or end the first schedule";
+  return usageError(`schedule ${JSON.stringify(name)} is declared twice: ${fix}`);
 }
 function checkScheduleName(name) {
   const maxBytes = MAX_NAME_BYTES - SCHEDULE_PREFIX.length;
@@ -9086,16 +9086,19 @@ function secondsOf(duration) {
 var MONTHS = "january february march april may june july august september october november december";
 var WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
 var DAY = { name: "day", min: 1, max: 31, size: 31 };
+var MONTH = { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") };
 var WEEKDAY = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
 var FIELDS2 = [
   { name: "minute", min: 0, max: 59, size: 60 },
   { name: "hour", min: 0, max: 23, size: 24 },
   DAY,
-  { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") },
+  MONTH,
   WEEKDAY
 ];
 var LAST_DAY = "L";
 var MAX_STEP = 127;
+var ITEM = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/;
+var MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 var NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
 var LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
 var UNSUPPORTED = [
@@ -9127,7 +9130,7 @@ function parseCron(given) {
   const cron = given.trim().split(/\s+/).join(" ");
   const intervalMs = intervalMsOf(cron);
   if (intervalMs !== null)
-    return { text: intervalText(intervalMs), warnings: [] };
+    return { text: intervalText(intervalMs), mistakes: [] };
   return new CronParser(cron).parse();
 }
 function isExtendedCron(text) {
@@ -9144,25 +9147,31 @@ class CronParser {
   parse() {
     const { cron } = this;
     if (NICKNAME.test(cron))
-      return { text: cron, warnings: [] };
+      return { text: cron, mistakes: [] };
     const texts = cron.replaceAll("?", "*").split(" ");
     if (texts.length !== FIELDS2.length)
       throw this.#error('give five fields, as in "30 2 * * *"');
-    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS2.map((field, i) => {
+    const [minutes, hours, days = "", months = "", weekdays = ""] = FIELDS2.map((field, i) => {
       const items = texts[i].split(",");
       return items.map((item) => this.#item(field, item)).join(",");
     });
     const [storedDays, storedWeekdays] = this.#dayFields(days, weekdays);
     const text = [minutes, hours, storedDays, months, storedWeekdays].join(" ");
-    const warnings = [...this.#problems].map((problem) => `${JSON.stringify(text)} ${problem}`);
-    return { text, warnings };
+    if (storedWeekdays === "*" && !this.#hasDate(days, months)) {
+      const subject = `schedule: ${JSON.stringify(text)}`;
+      throw usageError(`${subject} never occurs: give a date that exists`);
+    }
+    if (/[ ,]\*,|,\* /.test(` ${text} `))
+      this.#problems.add("has * in a list, which then matches every value: write * alone, or remove it");
+    const mistakes = [...this.#problems].map((problem) => `${JSON.stringify(text)} ${problem}`);
+    return { text, mistakes };
   }
   #item(field, item) {
     if (field === DAY && item.toUpperCase() === LAST_DAY)
       return LAST_DAY;
     if (/^-0+$/.test(item) && field.min === 0)
       return item;
-    const [, from, to, stepText] = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/.exec(item) ?? [];
+    const [, from, to, stepText] = ITEM.exec(item) ?? [];
     if (from === undefined)
       throw this.#valueError(field, item);
     const step = stepText === undefined ? 1 : this.#step(field, stepText);
@@ -9221,6 +9230,19 @@ class CronParser {
     }
     return both;
   }
+  #hasDate(days, months) {
+    const firstDay = Math.min(...days.split(",").map((item) => numberOf(item.split(/[-/]/)[0] ?? "") || 1));
+    return months.split(",").some((item) => {
+      const [, from = "", to, step] = ITEM.exec(item) ?? [];
+      if (from === "*")
+        return true;
+      const first = this.#value(MONTH, from);
+      const openEnd = step === undefined ? first : MONTH.max;
+      const last = to === undefined ? openEnd : this.#value(MONTH, to);
+      const every = numberOf(step ?? "1");
+      return MONTH_DAYS.slice(first - 1, last).some((count, i) => i % every === 0 && count >= firstDay);
+    });
+  }
   #valueError({ name, min, max, names }, text) {
     const values = `${min} to ${max}${names === undefined ? "" : " or a name"}`;
     return this.#error(`give ${values} as the ${name}, not ${JSON.stringify(text)}`);
@@ -9262,10 +9284,20 @@ class ScheduleLoop {
   #schedule;
   constructor(options) {
     this.options = options;
-    const { random, rules, cron, timeZone, worker } = options;
+    const { random, rules, cron, timeZone, isProcessZone, worker } = options;
     const { name, attempts, retries, catchUp } = rules;
     const timeout = rules.timeoutMs === null ? undefined : durationFromMs4(rules.timeoutMs);
-    this.#schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp, worker };
+    this.#schedule = {
+      name,
+      cron,
+      timeZone,
+      isProcessZone,
+      attempts,
+      retries,
+      timeout,
+      catchUp,
+      worker
+    };
     this.#acquisitionId = random.id();
   }
   async declare() {
@@ -9701,13 +9733,12 @@ class SharedRuns {
 }
 
 // src/client/schedules/client-schedules.ts
-var DECLARED_TWICE = "a schedule is declared twice in this client, and either job may run: give each job its own name";
 var CANNOT_RUN = "a schedule cannot run: trying again";
 
 class ClientSchedules {
   options;
   #loops = new Map;
-  #names = new Map;
+  #names = new Set;
   #zones = new Set;
   #shared;
   #closing = new AbortController;
@@ -9727,19 +9758,18 @@ class ClientSchedules {
   add(name, cron, job, options = {}) {
     const { clock, logger, warner, waits, work } = this.options;
     const rules = scheduleRules(name, options);
-    const { text, warnings } = parseCron(cron);
-    for (const warning of warnings)
-      logger.warn(warning, { schedule: name });
-    const timeZone = options.timeZone ?? this.#defaultZone(name);
-    if (!this.#isZone(timeZone)) {
+    const { text } = parseCron(cron);
+    const isProcessZone = options.timeZone === undefined;
+    const timeZone = options.timeZone ?? this.#processZone();
+    if (!isProcessZone && !this.#isZone(timeZone)) {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
     if (this.#names.has(name))
-      logger.warn(DECLARED_TWICE, { schedule: name });
+      throw declaredTwiceError(name);
     const end = new AbortController;
-    this.#countName(name, 1);
-    onAbort(end.signal, () => this.#countName(name, -1));
+    this.#names.add(name);
+    onAbort(end.signal, () => this.#names.delete(name));
     const local = {
       definition: rules,
       job,
@@ -9762,6 +9792,7 @@ class ClientSchedules {
       rules,
       cron: text,
       timeZone,
+      isProcessZone,
       signal: end.signal,
       shared: this.#shared,
       onRetry,
@@ -9811,25 +9842,13 @@ class ClientSchedules {
       }
     }
   }
-  #countName(name, change) {
-    const count = (this.#names.get(name) ?? 0) + change;
-    if (count === 0)
-      this.#names.delete(name);
-    else
-      this.#names.set(name, count);
-  }
   #isZone(timeZone) {
     if (!this.#zones.has(timeZone) && isZone(timeZone))
       this.#zones.add(timeZone);
     return this.#zones.has(timeZone);
   }
-  #defaultZone(schedule) {
-    const { processZone, logger } = this.options;
-    const fallback = runtimeZone();
-    const zone = processZone(fallback, (name) => this.#isZone(name));
-    if (zone === null)
-      logger.warn(unnamedZoneWarning(fallback), { schedule });
-    return zone ?? fallback;
+  #processZone() {
+    return this.options.processZone(runtimeZone(), (name) => this.#isZone(name)) ?? "";
   }
 }
 function isZone(timeZone) {

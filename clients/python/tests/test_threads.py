@@ -239,15 +239,12 @@ def test_a_job_that_exits_or_ignores_its_timeout_is_recorded_and_the_client_live
     test_ended.set()
 
 
-def test_a_schedules_second_declaration_warns_unless_the_first_has_ended(
-    cluster: Cluster, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_schedules_second_declaration_is_refused_unless_the_first_has_ended(cluster: Cluster) -> None:
     cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
     running = cluster.schedule("declared-again", "30 2 29 2 *", print)
-    assert "declared twice" not in caplog.text
-    for warnings in (1, 2):
-        cluster.schedule("declared-again", "30 2 29 2 *", print).stop()
-        assert caplog.text.count("schedule 'declared-again' is declared twice") == warnings
+    for _ in range(2):
+        with pytest.raises(hedgerow.HedgerowError, match="schedule 'declared-again' is declared twice"):
+            cluster.schedule("declared-again", "30 2 29 2 *", print)
     running.stop()
 
 

@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from hedgerow import Cluster
-from hedgerow._schedules import local_time_zone
+from hedgerow._zone import process_zone
 
 
 @pytest.mark.parametrize(
@@ -16,13 +16,13 @@ from hedgerow._schedules import local_time_zone
         ("/usr/share/zoneinfo/Europe/Oslo", "Europe/Oslo"),
         ("", "UTC"),
         ("UTC0", "UTC"),
-        ("Europe", "UTC"),
-        ("/no/such/file", "UTC"),
+        ("Europe", None),
+        ("/no/such/file", None),
     ],
 )
-def test_tz_gives_an_iana_name_or_utc(monkeypatch: pytest.MonkeyPatch, variable: str, zone: str) -> None:
+def test_tz_gives_an_iana_name_or_none(monkeypatch: pytest.MonkeyPatch, variable: str, zone: str | None) -> None:
     monkeypatch.setenv("TZ", variable)
-    assert local_time_zone() == zone
+    assert process_zone() == zone
 
 
 def test_a_zone_info_gives_its_name(cluster: Cluster) -> None:

@@ -6,7 +6,7 @@ export interface CronExpression {
   /** The form to store. Unless it `isExtendedCron`, `Bun.cron.parse` reads this form with the intended times. */
   readonly text: string;
   /** One line for each part that probably means other times than its author expects. */
-  readonly warnings: readonly string[];
+  readonly mistakes: readonly string[];
 }
 
 interface Field {
@@ -23,12 +23,13 @@ const MONTHS =
   "january february march april may june july august september october november december";
 const WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
 const DAY: Field = { name: "day", min: 1, max: 31, size: 31 };
+const MONTH: Field = { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") };
 const WEEKDAY: Field = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
 const FIELDS: readonly Field[] = [
   { name: "minute", min: 0, max: 59, size: 60 },
   { name: "hour", min: 0, max: 23, size: 24 },
   DAY,
-  { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") },
+  MONTH,
   WEEKDAY,
 ];
 
@@ -36,6 +37,9 @@ const FIELDS: readonly Field[] = [
 export const LAST_DAY = "L";
 /** Maximum step of `Bun.cron.parse`. */
 const MAX_STEP = 127;
+/** An item of a field's list: its first value, and optionally its last value and its step. */
+const ITEM = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/;
+const MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
 
 const LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
@@ -66,11 +70,11 @@ const UNSUPPORTED: readonly (readonly [RegExp, string, string])[] = [
   [/(^|[ ,])H\b|~/, "a random value (H or ~)", "give a number"],
 ];
 
-/** Throws `invalid_argument`. An expression that never occurs passes. */
+/** Throws `invalid_argument`, but not for `mistakes`: only a node knows whether the schedule has them already. */
 export function parseCron(given: string): CronExpression {
   const cron = given.trim().split(/\s+/).join(" ");
   const intervalMs = intervalMsOf(cron);
-  if (intervalMs !== null) return { text: intervalText(intervalMs), warnings: [] };
+  if (intervalMs !== null) return { text: intervalText(intervalMs), mistakes: [] };
   return new CronParser(cron).parse();
 }
 
@@ -87,24 +91,32 @@ class CronParser {
 
   parse(): CronExpression {
     const { cron } = this;
-    if (NICKNAME.test(cron)) return { text: cron, warnings: [] };
+    if (NICKNAME.test(cron)) return { text: cron, mistakes: [] };
     const texts = cron.replaceAll("?", "*").split(" ");
     if (texts.length !== FIELDS.length) throw this.#error('give five fields, as in "30 2 * * *"');
-    const [minutes, hours, days = "", months, weekdays = ""] = FIELDS.map((field, i) => {
+    const [minutes, hours, days = "", months = "", weekdays = ""] = FIELDS.map((field, i) => {
       const items = (texts[i] as string).split(",");
       return items.map((item) => this.#item(field, item)).join(",");
     });
     const [storedDays, storedWeekdays] = this.#dayFields(days, weekdays);
     const text = [minutes, hours, storedDays, months, storedWeekdays].join(" ");
-    const warnings = [...this.#problems].map((problem) => `${JSON.stringify(text)} ${problem}`);
-    return { text, warnings };
+    if (storedWeekdays === "*" && !this.#hasDate(days, months)) {
+      const subject = `schedule: ${JSON.stringify(text)}`;
+      throw usageError(`${subject} never occurs: give a date that exists`);
+    }
+    if (/[ ,]\*,|,\* /.test(` ${text} `))
+      this.#problems.add(
+        "has * in a list, which then matches every value: write * alone, or remove it",
+      );
+    const mistakes = [...this.#problems].map((problem) => `${JSON.stringify(text)} ${problem}`);
+    return { text, mistakes };
   }
 
   /** Checks one item of a field's list, and returns its stored form. */
   #item(field: Field, item: string): string {
     if (field === DAY && item.toUpperCase() === LAST_DAY) return LAST_DAY;
     if (/^-0+$/.test(item) && field.min === 0) return item; // Bun reads a negative zero
-    const [, from, to, stepText] = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/.exec(item) ?? [];
+    const [, from, to, stepText] = ITEM.exec(item) ?? [];
     if (from === undefined) throw this.#valueError(field, item);
     const step = stepText === undefined ? 1 : this.#step(field, stepText);
     if (from === "*" && to === undefined) return item;
@@ -161,6 +173,24 @@ class CronParser {
       );
     }
     return both;
+  }
+
+  /** Whether one of the months has one of the days. Both fields are valid. */
+  #hasDate(days: string, months: string): boolean {
+    const firstDay = Math.min(
+      ...days.split(",").map((item) => numberOf(item.split(/[-/]/)[0] ?? "") || 1),
+    );
+    return months.split(",").some((item) => {
+      const [, from = "", to, step] = ITEM.exec(item) ?? [];
+      if (from === "*") return true; // January
+      const first = this.#value(MONTH, from);
+      const openEnd = step === undefined ? first : MONTH.max;
+      const last = to === undefined ? openEnd : this.#value(MONTH, to);
+      const every = numberOf(step ?? "1");
+      return MONTH_DAYS.slice(first - 1, last).some(
+        (count, i) => i % every === 0 && count >= firstDay,
+      );
+    });
   }
 
   #valueError({ name, min, max, names }: Field, text: string): HedgerowError {

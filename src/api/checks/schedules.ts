@@ -32,10 +32,10 @@ export function scheduleRules(name: string, options: ScheduleOptions): ScheduleR
   return { name, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
 }
 
-/** The warning for a process whose own zone has no name. */
-export function unnamedZoneWarning(usedZone: string): string {
-  const problem = `the time zone of this process has no IANA name, so the schedule uses ${usedZone}`;
-  return `${problem}: give timeZone, or set TZ to a name such as Europe/Berlin`;
+/** The error for a name that the client or node runs already. Only one of the two jobs would run at each time. */
+export function declaredTwiceError(name: string): HedgerowError {
+  const fix = "give each job its own name, or end the first schedule";
+  return usageError(`schedule ${JSON.stringify(name)} is declared twice: ${fix}`);
 }
 
 /** Throws `invalid_argument` or `too_large`. */

@@ -21,7 +21,7 @@ export default command({
       timeZone: {
         ...values.anyText("ZONE"),
         fallback: "",
-        help: "time zone of CRON, such as Europe/Berlin; default: that of this process",
+        help: "time zone of CRON, such as Europe/Berlin; default: the stored zone of the schedule, or else that of this process",
       },
       attempts: {
         ...values.integer(1, 1_000_000),
@@ -66,7 +66,6 @@ export default command({
     }
     await using servers = await OpenServers.open(context, config);
     const report = (line: string) => context.stderr.write(errorLine(CALLED, line));
-    for (const warning of definition.warnings) report(`warning: ${warning}`);
     const loop = new ScheduleLoop({
       clock: context.runtime.clock,
       random: context.runtime.random,
@@ -74,7 +73,8 @@ export default command({
       ...servers.holdingClient(),
       rules: definition,
       cron: definition.timetable.cron,
-      timeZone: definition.timetable.timeZone,
+      timeZone: definition.zoneSource === "unnamed" ? "" : definition.timetable.timeZone,
+      isProcessZone: definition.zoneSource !== "given",
       worker: `${hostname()}/${process.pid}`,
       signal: context.stop,
       runJob: (attempt) => runAttempt(context, definition, argv, attempt),

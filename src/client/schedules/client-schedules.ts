@@ -1,4 +1,4 @@
-import { scheduleRules, unnamedZoneWarning } from "../../api/checks/schedules.ts";
+import { declaredTwiceError, scheduleRules } from "../../api/checks/schedules.ts";
 import { errorFields, HedgerowError, usageError } from "../../errors.ts";
 import { timeText } from "../../rpc/timestamp.ts";
 import type { Logger } from "../../observe/logger.ts";
@@ -20,8 +20,6 @@ import { mayRepeat } from "../transport/retry-rules.ts";
 import { ScheduleLoop, type StartedAttempt } from "./schedule-loop.ts";
 import { SharedRuns } from "./shared-runs.ts";
 
-const DECLARED_TWICE =
-  "a schedule is declared twice in this client, and either job may run: give each job its own name";
 const CANNOT_RUN = "a schedule cannot run: trying again";
 
 export interface ClientSchedulesOptions {
@@ -51,8 +49,8 @@ interface RunningLoop {
 export class ClientSchedules {
   /** The loops by the controller that ends each. */
   readonly #loops = new Map<AbortController, RunningLoop>();
-  /** Number of schedules by name. An ended schedule does not count, even while its last job runs. */
-  readonly #names = new Map<string, number>();
+  /** The names of the schedules. An ended schedule does not count, even while its last job runs. */
+  readonly #names = new Set<string>();
   /** The zones that are known to be valid. Checking a zone creates a formatter, which is slow. */
   readonly #zones = new Set<string>();
   readonly #shared: SharedRuns;
@@ -82,17 +80,17 @@ export class ClientSchedules {
   add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): () => void {
     const { clock, logger, warner, waits, work } = this.options;
     const rules = scheduleRules(name, options);
-    const { text, warnings } = parseCron(cron);
-    for (const warning of warnings) logger.warn(warning, { schedule: name });
-    const timeZone = options.timeZone ?? this.#defaultZone(name);
-    if (!this.#isZone(timeZone)) {
+    const { text } = parseCron(cron);
+    const isProcessZone = options.timeZone === undefined;
+    const timeZone = options.timeZone ?? this.#processZone();
+    if (!isProcessZone && !this.#isZone(timeZone)) {
       const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
       throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
     }
-    if (this.#names.has(name)) logger.warn(DECLARED_TWICE, { schedule: name });
+    if (this.#names.has(name)) throw declaredTwiceError(name);
     const end = new AbortController();
-    this.#countName(name, 1);
-    onAbort(end.signal, () => this.#countName(name, -1));
+    this.#names.add(name);
+    onAbort(end.signal, () => this.#names.delete(name));
     const local = {
       definition: rules,
       job,
@@ -115,6 +113,7 @@ export class ClientSchedules {
       rules,
       cron: text,
       timeZone,
+      isProcessZone,
       signal: end.signal,
       shared: this.#shared,
       onRetry,
@@ -181,23 +180,14 @@ export class ClientSchedules {
     }
   }
 
-  #countName(name: string, change: number): void {
-    const count = (this.#names.get(name) ?? 0) + change;
-    if (count === 0) this.#names.delete(name);
-    else this.#names.set(name, count);
-  }
-
   #isZone(timeZone: string): boolean {
     if (!this.#zones.has(timeZone) && isZone(timeZone)) this.#zones.add(timeZone);
     return this.#zones.has(timeZone);
   }
 
-  #defaultZone(schedule: string): string {
-    const { processZone, logger } = this.options;
-    const fallback = runtimeZone();
-    const zone = processZone(fallback, (name) => this.#isZone(name));
-    if (zone === null) logger.warn(unnamedZoneWarning(fallback), { schedule });
-    return zone ?? fallback;
+  /** Empty if the zone of the process has no name. */
+  #processZone(): string {
+    return this.options.processZone(runtimeZone(), (name) => this.#isZone(name)) ?? "";
   }
 }
 

@@ -43,7 +43,10 @@ export interface ScheduleLoopOptions {
   readonly renewer: Renewer;
   readonly rules: ScheduleRules;
   readonly cron: string;
+  /** Empty if the zone is the process's own, and has no name. */
   readonly timeZone: string;
+  /** Whether the program has given no zone, so a stored one stays. */
+  readonly isProcessZone: boolean;
   /** Name of this process. The nodes store it with each attempt, to show where the job ran. */
   readonly worker: string;
   /** Ends the loop after the current attempt. */
@@ -98,10 +101,20 @@ export class ScheduleLoop {
   readonly #schedule: WantedSchedule;
 
   constructor(private readonly options: ScheduleLoopOptions) {
-    const { random, rules, cron, timeZone, worker } = options;
+    const { random, rules, cron, timeZone, isProcessZone, worker } = options;
     const { name, attempts, retries, catchUp } = rules;
     const timeout = rules.timeoutMs === null ? undefined : durationFromMs(rules.timeoutMs);
-    this.#schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp, worker };
+    this.#schedule = {
+      name,
+      cron,
+      timeZone,
+      isProcessZone,
+      attempts,
+      retries,
+      timeout,
+      catchUp,
+      worker,
+    };
     this.#acquisitionId = random.id();
   }
 

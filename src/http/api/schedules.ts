@@ -126,16 +126,17 @@ function failedRenewal(error: HedgerowError): MessageInitShape<typeof RunRenewal
 }
 
 function definitionOf(request: AcquireRunRequest): ScheduleDefinition {
-  const { name, cron, timeZone, attempts, retries, timeout, catchUp } = request;
+  const { name, cron, timeZone, attempts, retries, timeout, catchUp, isProcessZone } = request;
   if (name === "") throw usageError("schedule name is empty: give one");
-  return defineSchedule(name, cron, {
-    // The nodes' own zones may differ, and any node takes the call.
-    timeZone: timeZone || "UTC",
+  const options = {
+    timeZone: isProcessZone ? undefined : timeZone || undefined,
     attempts: attempts || undefined,
     retries,
     timeoutMs: timeout && durationMs(timeout),
     catchUp,
-  });
+  };
+  // The nodes' own zones may differ, and any node takes the call.
+  return defineSchedule(name, cron, options, () => (isProcessZone ? timeZone || null : "UTC"));
 }
 
 function endOf({ outcome, error }: FinishRunRequest): RunResult {

@@ -14,5 +14,5 @@ func main() {
 		panic(err)
 	}
 	job := func(context.Context, hedgerow.Run) error { return nil }
-	panic(cluster.Schedule(context.Background(), os.Getenv("NAME"), "@yearly", job))
+	panic(cluster.Schedule(context.Background(), os.Getenv("NAME"), os.Getenv("CRON"), job))
 }

@@ -52,22 +52,11 @@ describe("a user's value in the schedule's key", () => {
 });
 
 describe("names", () => {
-  test("of two declarations on one node the first counts, and the second follows its end", () => {
+  test("a second declaration on one node is refused, and the first goes on", () => {
     const story = new ScheduleStory({ nodes: 1 });
-    const { admin } = story.anyNode.core.schedules;
-    const jobs: string[] = [];
-    const runAndList = () => {
-      story.pass(1_000);
-      story.value(admin.runNow("job"));
-      return story.value(admin.list()).map(({ cron }) => cron);
-    };
-    const endFirst = story.declare({ cron: "0 0 1 1 *", job: () => jobs.push("first") });
-    story.declare({ cron: "0 0 2 2 *", job: () => jobs.push("second") });
-    expect([runAndList(), runAndList()].flat()).toEqual(["0 0 1 1 *", "0 0 1 1 *"]);
-    endFirst();
-    expect(runAndList()).toEqual(["0 0 2 2 *"]);
-    expect(jobs).toEqual(["first", "first", "second"]);
-    expect(story.messages).toEqual([expect.stringContaining("declared twice")]);
+    story.declare();
+    expect(() => story.declare(NIGHTLY)).toThrow('schedule "job" is declared twice');
+    story.untilCalls(1);
   });
 
   test("a name that is declared again after its end gets no warning", () => {

@@ -98,20 +98,15 @@ test("a schedule and a task that are added in an outage begin after it", async (
   await until(() => begun.size === 2);
 });
 
-test("a schedule's second declaration logs a warning, unless the first has ended", async () => {
-  const warnings: unknown[] = [];
-  const warn = (message: string, fields: unknown) => void warnings.push([message, fields]);
-  await using client = connect(cluster.urls[0] as string, { logger: { ...logger, warn } });
+test("a schedule's second declaration is refused, unless the first has ended", async () => {
+  await using client = connect(cluster.urls[0] as string, { logger });
   const declare = () => client.schedule("twice", "30 2 29 2 *", () => {}, { timeZone: "UTC" });
   const end = declare();
   end();
   declare();
-  expect(warnings).toEqual([]);
-  const endDuplicate = declare();
-  expect(warnings).toEqual([[expect.stringContaining("declared twice"), { schedule: "twice" }]]);
-  endDuplicate();
-  declare();
-  expect(warnings).toHaveLength(2);
+  end();
+  expect(declare).toThrow('schedule "twice" is declared twice');
+  expect(() => client.schedule("never", "0 0 30 2 *", () => {})).toThrow("never occurs");
 });
 
 test("attach in the background returns a process without a name or grants, and refuses a wait", async () => {

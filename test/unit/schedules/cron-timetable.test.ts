@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
+import { parseCron } from "../../../src/api/checks/cron-expression.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
+import { outdatedZoneWarning } from "../../../src/schedules/zone-rules.ts";
 import { CronTimetable } from "../../../src/schedules/cron-timetable.ts";
 
 const at = (text: string) => Date.parse(`${text}Z`);
@@ -42,6 +44,18 @@ test.each([
   expect(() => defineSchedule("job", cron, options)).toThrow(message);
 });
 
+test("parseCron refuses exactly the dates for which Bun finds no time", () => {
+  for (const days of ["29", "30", "31", "30-31", "31,1", "30/2", "*/31"]) {
+    for (const months of ["2", "FEB,apr", "2-4/2", "2-3", "4/7", "4/2", "*/5"]) {
+      for (const weekdays of ["*", "1"]) {
+        const cron = `0 0 ${days} ${months} ${weekdays}`;
+        const parse = expect(() => parseCron(cron), cron);
+        (Bun.cron.parse(cron, 0) === null ? parse : parse.not).toThrow("never occurs");
+      }
+    }
+  }
+});
+
 function timesOf(cron: string, timeZone: string, from: string, until: string): number[] {
   return defineSchedule("job", cron, { timeZone }).timetable.last(999, at(from), at(until));
 }
@@ -65,11 +79,11 @@ test.each([
   ["0 3 1-7 * */7", "0 3 1-7 * */7", 124, "in cronie only if both do"],
   ["0 3 1,* * 1", "0 3 1,* * 1", 365, "in Kubernetes only if both do"],
   ["0 3 * * 1/2", "0 3 * * 1/2", 209, "runs on Sundays, too"],
-])("%p is stored as %p, and runs %d times in 2027", (cron, stored, count, warning) => {
-  const { timetable, warnings } = defineSchedule("job", cron, { timeZone: "UTC" });
+])("%p is stored as %p, and runs %d times in 2027", (cron, stored, count, mistake) => {
+  const { timetable, mistakes } = defineSchedule("job", cron, { timeZone: "UTC" });
   expect(timesOf(cron, "UTC", "2027-01-01T00:00", "2028-01-01T00:00")).toHaveLength(count);
   expect(timetable.cron).toBe(stored);
-  expect(warnings).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
+  expect(mistakes.slice(0, 1)).toEqual(mistake === null ? [] : [expect.stringContaining(mistake)]);
 });
 
 test.each([
@@ -103,8 +117,8 @@ test.each([
   ["@every 7000ms", "@every 7s", 7],
   ["@every 168h0m0s", "@every 168h", 604_800],
 ])("%p is stored as %p, and its times are the multiples of %d s", (cron, stored, seconds) => {
-  const { timetable, warnings } = defineSchedule("job", cron, { timeZone: "America/Havana" });
-  expect([timetable.cron, timetable.timeZone, warnings]).toEqual([stored, "UTC", []]);
+  const { timetable, mistakes } = defineSchedule("job", cron, { timeZone: "America/Havana" });
+  expect([timetable.cron, timetable.timeZone, mistakes]).toEqual([stored, "UTC", []]);
   const ms = seconds * 1e3;
   const last = NOON - (NOON % ms);
   expect(timetable.last(3, 0, NOON)).toEqual([last - 2 * ms, last - ms, last]);
@@ -112,7 +126,6 @@ test.each([
 });
 
 test("a zone whose rules are known to be outdated gets a warning", () => {
-  const warningsIn = (timeZone: string) => defineSchedule("job", "@daily", { timeZone }).warnings;
-  expect(warningsIn("America/Havana")).toEqual([expect.stringContaining("an hour off")]);
-  expect(warningsIn("Europe/Berlin")).toEqual([]);
+  expect(outdatedZoneWarning("America/Havana")).toContain("an hour off");
+  expect(outdatedZoneWarning("Europe/Berlin")).toBeNull();
 });

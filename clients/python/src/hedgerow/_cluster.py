@@ -511,14 +511,15 @@ class Cluster:
         expression or token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in
         the background. `cron` may be an interval such as `@every 30s`, and its day `L` is a month's last. With these
         two the schedule logs warnings and waits while a node has a release before 0.6.0. It does the same while its
-        name is outside the token's scope. If this client already runs a schedule with this name, it logs a warning, and
-        either job may run.
+        name is outside the token's scope. If this client already runs a schedule with this name, it raises
+        `invalid_argument`.
 
         Example:
             cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
 
         Args:
-            time_zone: The expression's zone, as IANA name or `ZoneInfo`. Default: the zone of the process.
+            time_zone: The expression's zone, as IANA name or `ZoneInfo`. Default: the schedule's stored zone, or
+                else the zone of the process.
             timeout: Maximum time of an attempt.
             retries: How often a job that raises or times out is repeated, after 1 s, 2 s, 4 s, up to a minute.
             attempts: Number of crashed attempts after which a run is given up.

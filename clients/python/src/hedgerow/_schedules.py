@@ -2,16 +2,16 @@
 
 import asyncio
 from collections.abc import Callable
+from weakref import WeakValueDictionary
 from zoneinfo import ZoneInfo
 
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_callable, check_count, check_text, check_type, seconds_of
 from ._claims.renewer import Renewer
-from ._errors import closed_error
+from ._errors import HedgerowError, closed_error
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._job import Job
-from ._log import logger
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.program_work import ProgramWork
 from ._runtime.signal import Signal
@@ -40,8 +40,8 @@ class Schedules:
         self._closing = Signal()
         self._group = BackgroundGroup()
         self._shared = SharedRuns(calls, renewer)
-        self._stops: dict[str, set[Signal]] = {}
-        """The signals that stop the running schedules, by name."""
+        self._by_name: WeakValueDictionary[str, Background] = WeakValueDictionary()
+        """The newest schedule of each name. `_group` keeps it alive while it runs."""
         self._last: Schedule | None = None
         """The schedule of the last successful `start`."""
 
@@ -51,12 +51,17 @@ class Schedules:
         """Runs the schedule in the background. Raises the error if a node refuses it before this call returns."""
         check_callable(job=job)
         grace = seconds_of("grace", grace, 0)
+        earlier = self._by_name.get(request.name)
+        if earlier is not None and not earlier._is_stopped and not self._closing.is_set():
+            fix = "give each job its own name, or end the first schedule"
+            raise HedgerowError("invalid_argument", f"schedule {request.name!r} is declared twice: {fix}")
         self.longest_grace = max(self.longest_grace, grace)
         function = self._work.marking(with_blocking_warning(f"the job of schedule {request.name!r}", job))
         timeout = None if request.timeout is None else request.timeout.to_seconds()
         declared = Job(request.name, function, timeout, grace, self._closing, self._calls.waits, self._work)
         schedule = Schedule(self._calls, self._shared, request, declared)
-        background = self._group.start(lambda stopping: self._run(request.name, schedule, stopping))
+        background = self._group.start(lambda stopping: self._run(schedule, stopping))
+        self._by_name[request.name] = background
         # If no node has responded to the previous schedule yet, do not wait for this one. In an outage, a program
         # with many schedules would otherwise wait once for each.
         is_outage = self._last is not None and self._last.awaits_node
@@ -81,21 +86,12 @@ class Schedules:
         self.stop()
         await self._group.close(None)
 
-    async def _run(self, name: str, schedule: Schedule, stopping: Signal) -> None:
-        stops = self._stops.setdefault(name, set())
-        if any(not signal.is_set() for signal in stops):
-            logger.warning(
-                "schedule %r is declared twice in this client, and either job may run: give each job its own name", name
-            )
-        stops.add(stopping)
+    async def _run(self, schedule: Schedule, stopping: Signal) -> None:
         self._shared.schedule_count += 1
         try:
             await schedule.run(stopping)
         finally:
             self._shared.schedule_count -= 1
-            stops.remove(stopping)
-            if not stops:
-                del self._stops[name]
 
 
 def build_run_request(
@@ -107,15 +103,15 @@ def build_run_request(
     attempts: int,
     catch_up: bool,
 ) -> pb.AcquireRunRequest:
-    time_zone = _zone_name_of(time_zone)
-    check_text(name=name, cron=cron, time_zone=time_zone)
+    check_text(name=name, cron=cron)
     check_count(0, retries=retries)
     check_count(1, attempts=attempts)
     check_type(bool, catch_up=catch_up)
     return pb.AcquireRunRequest(
         name=name,
         cron=cron,
-        time_zone=time_zone,
+        time_zone=_zone_name_of(time_zone),
+        is_process_zone=time_zone is None,
         attempts=attempts,
         retries=retries,
         timeout=None if timeout is None else Duration.from_seconds(seconds_of("timeout", timeout)),
@@ -125,20 +121,12 @@ def build_run_request(
 
 
 def _zone_name_of(time_zone: str | ZoneInfo | None) -> str:
-    """The IANA name of a schedule's zone. The default is the zone of the process."""
+    """The IANA name of a schedule's zone. The default is the zone of the process, or "" if that has no name."""
     if time_zone is None:
-        return local_time_zone()
+        return process_zone() or ""
     name = time_zone.key if isinstance(time_zone, ZoneInfo) else time_zone
     if not isinstance(name, str):  # as a fixed offset, or a ZoneInfo from a file
         fix = 'pass a name such as "Europe/Berlin" or "UTC", or its ZoneInfo'
         raise TypeError(f"time_zone is {type(time_zone).__name__}, without an IANA name: {fix}")
+    check_text(time_zone=name)
     return name
-
-
-def local_time_zone() -> str:
-    """The IANA name of the process's zone. A process whose zone has no name uses UTC, with a warning."""
-    zone = process_zone()
-    if zone is None:
-        fix = "pass time_zone, or set TZ to a name such as Europe/Berlin"
-        logger.warning("the time zone of this process has no IANA name, so the schedule uses UTC: %s", fix)
-    return zone or "UTC"

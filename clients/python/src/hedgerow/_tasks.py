@@ -16,10 +16,13 @@ class Background:
 
     def __init__(self, work: Callable[[Signal], Coroutine[Any, Any, None]]) -> None:
         self._stopping = Signal()
+        self._is_stopped = False
+        """Whether `stop` was called. `_stopping` follows in the next turn of the event loop."""
         self._task = asyncio.create_task(work(self._stopping))
 
     def stop(self) -> None:
         """Ends the work, without waiting for its end. Any thread may call it."""
+        self._is_stopped = True
         reason = HedgerowError("stopped", "it was stopped")
         with suppress(RuntimeError):  # the loop has closed, and the work with it
             self._task.get_loop().call_soon_threadsafe(self._stopping.abort, reason, context=callers_context())

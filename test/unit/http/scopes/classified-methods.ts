@@ -144,7 +144,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   deleteSchedule: named("write"),
   acquireRun: named(
     "write",
-    "cron timeZone attempts retries timeout catchUp worker wait declared waitId acquisitionId",
+    "cron timeZone attempts retries timeout catchUp worker wait declared waitId acquisitionId isProcessZone",
     { cron: "@yearly", wait: "0s" },
   ),
   renewRun: named("write", "token ownTimer", { token: "1" }),

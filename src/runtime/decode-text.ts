@@ -1,7 +1,7 @@
 // Decodes the files that people save. As in the WHATWG Encoding Standard, a file is UTF-8 unless it has a byte order mark.
 import { usageError } from "../errors.ts";
 
-/** Continues a sentence about a file. No text has the character U+0000. */
+/** Continues a sentence about a file. */
 export const ZERO_BYTES_PROBLEM =
   "has zero bytes, like UTF-16 without a byte order mark: save it as UTF-8";
 
@@ -11,9 +11,9 @@ export function encodingOf([first, second]: Uint8Array): string {
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }
 
-/** A file's text without its mark. Invalid bytes become U+FFFD. Throws `invalid_argument` for zero bytes. */
+/** A file's text without its mark. Invalid bytes become U+FFFD. Throws `invalid_argument` for zero bytes at its start. */
 export function decodeText(bytes: Uint8Array): string {
   const text = new TextDecoder(encodingOf(bytes) as "utf-8").decode(bytes);
-  if (text.includes("\0")) throw usageError(`the file ${ZERO_BYTES_PROBLEM}`);
+  if (text.slice(0, 2).includes("\0")) throw usageError(`the file ${ZERO_BYTES_PROBLEM}`);
   return text;
 }

@@ -55,7 +55,7 @@ const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
 const originals = new WeakMap<HedgerowError, unknown>();
 
 /** Bun's messages for TLS files that it cannot use. */
-const UNUSABLE_TLS_FILE = /^Unable to access \w+File|^Failed to load|^BoringSSL/;
+const UNUSABLE_TLS_FILE = /^Unable to access \w+File|^Failed to load|^BoringSSL|^Invalid CA$/;
 
 /** Messages for a wrong password or token that have no SQLSTATE of their own. RDS checks its tokens through PAM. */
 const PASSWORD_REFUSAL =

@@ -13,6 +13,7 @@ test("files may be UTF-8 or UTF-16 with a byte order mark", () => {
   ];
   for (const file of files) expect(decodeText(file)).toBe(text);
   expect(() => decodeText(utf16)).toThrow("save it as UTF-8");
+  expect(decodeText(Buffer.from("# a\0"))).toBe("# a\0");
   expect(decodeText(new Uint8Array())).toBe("");
   expect(decodeText(Uint8Array.of(0x61, 0xe9))).toBe("a\ufffd");
 });

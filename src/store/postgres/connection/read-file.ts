@@ -17,8 +17,9 @@ export function readFile(parameter: string, file: string): string {
 /** Like `readFile`, for a file with a password, which the server would only refuse if a character were replaced. */
 export function readLoginFile(parameter: string, file: string): string {
   const text = readFile(parameter, file);
-  if (!text.includes("\ufffd")) return text.replace(/^\s*[\r\n]/, "").trimEnd();
-  const problem = `${nameOf(parameter, file)} has bytes that are not UTF-8`;
+  if (!text.includes("\ufffd") && !text.includes("\0"))
+    return text.replace(/^\s*[\r\n]/, "").trimEnd();
+  const problem = `${nameOf(parameter, file)} has bytes that are no text in UTF-8`;
   throw new HedgerowError("store_failed", `${problem}: save it as UTF-8`);
 }
 

@@ -60,6 +60,8 @@ const CALLS = {
     discardAmong: "inbox_admin",
     readId: "inbox_admin",
     findProblems: "inbox_admin",
+    findNew: "inbox_admin",
+    importCalls: "inbox_admin",
     addFunctions: "inbox_admin",
   },
 } as const;

@@ -25,12 +25,21 @@ export interface InboxAdminStore {
   discard(key: string, id: string | null, options?: CallOptions): Promise<number>;
   /** Deletes the calls with these ids whose keys have the prefix. Returns their number. */
   discardAmong(prefix: string, ids: readonly string[], options?: CallOptions): Promise<number>;
+  /** Returns those of the ids that are neither in the table, nor were ever imported. */
+  findNew(ids: readonly string[], options?: CallOptions): Promise<string[]>;
+  /** Queues the new calls in their order, and returns their ids. */
+  importCalls(calls: readonly ImportedCall[], options?: CallOptions): Promise<string[]>;
   /** `StatusResponse.inbox_id` of hedgerow.proto describes the result. The table need not exist. */
   readId(options?: CallOptions): Promise<string>;
   /** How the functions and grants differ from this node's flag `--inbox`. Changes nothing. */
   findProblems(options?: CallOptions): Promise<InboxProblem[]>;
   /** Creates the functions of these prefixes, without grants. Logs a failure, and never rejects. */
   addFunctions(prefixes: readonly string[]): Promise<void>;
+}
+
+export interface ImportedCall extends Pick<ListedCall, "id" | "key" | "message" | "queuedAt"> {
+  /** Set if the call waits for an operator. */
+  readonly stopped: { readonly attempts: number; readonly error: string } | null;
 }
 
 export interface InboxProblem {

@@ -275,6 +275,9 @@ const (
 	// InboxServiceDiscardQueuedCallsProcedure is the fully-qualified name of the InboxService's
 	// DiscardQueuedCalls RPC.
 	InboxServiceDiscardQueuedCallsProcedure = "/hedgerow.v1.InboxService/DiscardQueuedCalls"
+	// InboxServiceImportQueuedCallsProcedure is the fully-qualified name of the InboxService's
+	// ImportQueuedCalls RPC.
+	InboxServiceImportQueuedCallsProcedure = "/hedgerow.v1.InboxService/ImportQueuedCalls"
 )
 
 // HedgerowServiceClient is a client for the hedgerow.v1.HedgerowService service.
@@ -3594,6 +3597,11 @@ type InboxServiceClient interface {
 	//
 	// - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
 	DiscardQueuedCalls(context.Context, *DiscardQueuedCallsRequest) (*DiscardQueuedCallsResponse, error)
+	// Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+	// run. Needs `rw`, and a token without a scope. Since 0.12.0.
+	//
+	// - `not_supported`: the database has no inbox.
+	ImportQueuedCalls(context.Context, *ImportQueuedCallsRequest) (*ImportQueuedCallsResponse, error)
 }
 
 // NewInboxServiceClient constructs a client for the hedgerow.v1.InboxService service. By default,
@@ -3631,6 +3639,12 @@ func NewInboxServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(inboxServiceMethods.ByName("DiscardQueuedCalls")),
 			connect.WithClientOptions(opts...),
 		),
+		importQueuedCalls: connect.NewClient[ImportQueuedCallsRequest, ImportQueuedCallsResponse](
+			httpClient,
+			baseURL+InboxServiceImportQueuedCallsProcedure,
+			connect.WithSchema(inboxServiceMethods.ByName("ImportQueuedCalls")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -3640,6 +3654,7 @@ type inboxServiceClient struct {
 	listQueuedCalls    *connect.Client[ListQueuedCallsRequest, ListQueuedCallsResponse]
 	retryQueuedCalls   *connect.Client[RetryQueuedCallsRequest, RetryQueuedCallsResponse]
 	discardQueuedCalls *connect.Client[DiscardQueuedCallsRequest, DiscardQueuedCallsResponse]
+	importQueuedCalls  *connect.Client[ImportQueuedCallsRequest, ImportQueuedCallsResponse]
 }
 
 // CountQueuedCalls calls hedgerow.v1.InboxService.CountQueuedCalls.
@@ -3678,6 +3693,15 @@ func (c *inboxServiceClient) DiscardQueuedCalls(ctx context.Context, req *Discar
 	return nil, err
 }
 
+// ImportQueuedCalls calls hedgerow.v1.InboxService.ImportQueuedCalls.
+func (c *inboxServiceClient) ImportQueuedCalls(ctx context.Context, req *ImportQueuedCallsRequest) (*ImportQueuedCallsResponse, error) {
+	response, err := c.importQueuedCalls.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // InboxServiceHandler is an implementation of the hedgerow.v1.InboxService service.
 type InboxServiceHandler interface {
 	// Counts the calls under each state prefix, and those that no cluster serves. Reads only the database, and a bounded
@@ -3693,6 +3717,11 @@ type InboxServiceHandler interface {
 	//
 	// - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
 	DiscardQueuedCalls(context.Context, *DiscardQueuedCallsRequest) (*DiscardQueuedCallsResponse, error)
+	// Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+	// run. Needs `rw`, and a token without a scope. Since 0.12.0.
+	//
+	// - `not_supported`: the database has no inbox.
+	ImportQueuedCalls(context.Context, *ImportQueuedCallsRequest) (*ImportQueuedCallsResponse, error)
 }
 
 // NewInboxServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -3726,6 +3755,12 @@ func NewInboxServiceHandler(svc InboxServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(inboxServiceMethods.ByName("DiscardQueuedCalls")),
 		connect.WithHandlerOptions(opts...),
 	)
+	inboxServiceImportQueuedCallsHandler := connect.NewUnaryHandlerSimple(
+		InboxServiceImportQueuedCallsProcedure,
+		svc.ImportQueuedCalls,
+		connect.WithSchema(inboxServiceMethods.ByName("ImportQueuedCalls")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hedgerow.v1.InboxService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case InboxServiceCountQueuedCallsProcedure:
@@ -3736,6 +3771,8 @@ func NewInboxServiceHandler(svc InboxServiceHandler, opts ...connect.HandlerOpti
 			inboxServiceRetryQueuedCallsHandler.ServeHTTP(w, r)
 		case InboxServiceDiscardQueuedCallsProcedure:
 			inboxServiceDiscardQueuedCallsHandler.ServeHTTP(w, r)
+		case InboxServiceImportQueuedCallsProcedure:
+			inboxServiceImportQueuedCallsHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -3759,4 +3796,8 @@ func (UnimplementedInboxServiceHandler) RetryQueuedCalls(context.Context, *Retry
 
 func (UnimplementedInboxServiceHandler) DiscardQueuedCalls(context.Context, *DiscardQueuedCallsRequest) (*DiscardQueuedCallsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.InboxService.DiscardQueuedCalls is not implemented"))
+}
+
+func (UnimplementedInboxServiceHandler) ImportQueuedCalls(context.Context, *ImportQueuedCallsRequest) (*ImportQueuedCallsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.InboxService.ImportQueuedCalls is not implemented"))
 }

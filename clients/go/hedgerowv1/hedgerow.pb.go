@@ -16222,6 +16222,106 @@ func (x *RetryQueuedCallsResponse) GetNext() string {
 	return ""
 }
 
+type ImportQueuedCallsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 1,000 calls, as ListQueuedCalls returns them. A `stopped` call keeps its `attempts` and `error`, and stays
+	// stopped. A `rejected` call is refused. Any other call gets new attempts.
+	Calls []*QueuedCallStatus `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	// Only checks the calls, and queues none.
+	DryRun        bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportQueuedCallsRequest) Reset() {
+	*x = ImportQueuedCallsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportQueuedCallsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportQueuedCallsRequest) ProtoMessage() {}
+
+func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
+func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+}
+
+func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+func (x *ImportQueuedCallsRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+type ImportQueuedCallsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ids that this request has queued, or would queue, in lower case.
+	NewIds        []string `protobuf:"bytes,1,rep,name=new_ids,json=newIds,proto3" json:"new_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportQueuedCallsResponse) Reset() {
+	*x = ImportQueuedCallsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportQueuedCallsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportQueuedCallsResponse) ProtoMessage() {}
+
+func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
+func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+}
+
+func (x *ImportQueuedCallsResponse) GetNewIds() []string {
+	if x != nil {
+		return x.NewIds
+	}
+	return nil
+}
+
 type DiscardQueuedCallsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The actor's whole key. Give either `key` or `prefix`.
@@ -16240,7 +16340,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16252,7 +16352,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16265,7 +16365,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -16314,7 +16414,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16326,7 +16426,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16339,7 +16439,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -16359,7 +16459,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16371,7 +16471,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16384,7 +16484,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -16407,7 +16507,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16419,7 +16519,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16432,7 +16532,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -17732,7 +17832,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"H\n" +
 	"\x18RetryQueuedCallsResponse\x12\x18\n" +
 	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xbb\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"h\n" +
+	"\x18ImportQueuedCallsRequest\x123\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1d.hedgerow.v1.QueuedCallStatusR\x05calls\x12\x17\n" +
+	"\adry_run\x18\x02 \x01(\bR\x06dryRun\"4\n" +
+	"\x19ImportQueuedCallsResponse\x12\x17\n" +
+	"\anew_ids\x18\x01 \x03(\tR\x06newIds\"\xbb\x01\n" +
 	"\x19DiscardQueuedCallsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -17855,12 +17960,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bGetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12P\n" +
 	"\vChangeAlarm\x12\x1f.hedgerow.v1.ChangeAlarmRequest\x1a .hedgerow.v1.ChangeAlarmResponse\x12M\n" +
 	"\n" +
-	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse2\x95\x03\n" +
+	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse2\xf9\x03\n" +
 	"\fInboxService\x12_\n" +
 	"\x10CountQueuedCalls\x12$.hedgerow.v1.CountQueuedCallsRequest\x1a%.hedgerow.v1.CountQueuedCallsResponse\x12\\\n" +
 	"\x0fListQueuedCalls\x12#.hedgerow.v1.ListQueuedCallsRequest\x1a$.hedgerow.v1.ListQueuedCallsResponse\x12_\n" +
 	"\x10RetryQueuedCalls\x12$.hedgerow.v1.RetryQueuedCallsRequest\x1a%.hedgerow.v1.RetryQueuedCallsResponse\x12e\n" +
-	"\x12DiscardQueuedCalls\x12&.hedgerow.v1.DiscardQueuedCallsRequest\x1a'.hedgerow.v1.DiscardQueuedCallsResponseB\x82\x01\n" +
+	"\x12DiscardQueuedCalls\x12&.hedgerow.v1.DiscardQueuedCallsRequest\x1a'.hedgerow.v1.DiscardQueuedCallsResponse\x12b\n" +
+	"\x11ImportQueuedCalls\x12%.hedgerow.v1.ImportQueuedCallsRequest\x1a&.hedgerow.v1.ImportQueuedCallsResponseB\x82\x01\n" +
 	"\x0fcom.hedgerow.v1B\rHedgerowProtoP\x01Z\x13hedgerow/hedgerowv1\xa2\x02\x03HXX\xaa\x02\vHedgerow.V1\xca\x02\vHedgerow\\V1\xe2\x02\x17Hedgerow\\V1\\GPBMetadata\xea\x02\fHedgerow::V1b\x06proto3"
 
 var (
@@ -17876,7 +17982,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 253)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -18122,25 +18228,27 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*QueuedCallStatus)(nil),           // 241: hedgerow.v1.QueuedCallStatus
 	(*RetryQueuedCallsRequest)(nil),    // 242: hedgerow.v1.RetryQueuedCallsRequest
 	(*RetryQueuedCallsResponse)(nil),   // 243: hedgerow.v1.RetryQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 244: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 245: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 246: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 247: hedgerow.v1.LostRecords
-	nil,                                // 248: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 249: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 250: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 251: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 252: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 253: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 254: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 255: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 256: google.protobuf.Duration
+	(*ImportQueuedCallsRequest)(nil),   // 244: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 245: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 246: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 247: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 248: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 249: hedgerow.v1.LostRecords
+	nil,                                // 250: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 251: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 252: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 253: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 254: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 255: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 256: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 257: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 258: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	255, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	257, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -18151,45 +18259,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	256, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	258, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	248, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	250, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	256, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	258, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	255, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	255, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	255, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	256, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	255, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	257, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	255, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	255, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	255, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	255, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	255, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	256, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	257, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	255, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	255, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	256, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	257, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	257, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	258, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	249, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	251, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	250, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	252, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	251, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	253, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	256, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	258, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -18198,7 +18306,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	256, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	258, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -18211,72 +18319,72 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	256, // 74: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	256, // 75: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	256, // 76: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	256, // 77: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	256, // 78: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	256, // 79: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	256, // 80: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	256, // 81: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	256, // 82: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	256, // 83: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	256, // 84: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	256, // 85: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	258, // 74: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	258, // 75: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	258, // 76: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	258, // 77: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	258, // 78: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	258, // 79: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	258, // 80: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	258, // 81: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	258, // 82: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	258, // 83: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	258, // 84: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	258, // 85: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	105, // 86: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	105, // 87: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	106, // 88: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	106, // 89: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	256, // 90: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	256, // 91: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	255, // 92: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	258, // 90: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	258, // 91: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	257, // 92: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	106, // 93: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	256, // 94: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	258, // 94: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	106, // 95: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	256, // 96: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	258, // 96: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	115, // 97: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	118, // 98: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	252, // 99: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	254, // 99: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	125, // 100: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	126, // 101: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 102: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	129, // 103: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 104: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	255, // 105: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	257, // 105: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
 	132, // 106: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	35,  // 107: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
 	129, // 108: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	135, // 109: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	255, // 110: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	257, // 110: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
 	129, // 111: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
 	129, // 112: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
 	142, // 113: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	255, // 114: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	255, // 115: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	257, // 114: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	257, // 115: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	143, // 116: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	255, // 117: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	255, // 118: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	255, // 119: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	255, // 120: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	257, // 117: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	257, // 118: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	257, // 119: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	257, // 120: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	143, // 121: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	143, // 122: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	255, // 123: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	257, // 123: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
 	143, // 124: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	152, // 125: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
 	142, // 126: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
 	142, // 127: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	256, // 128: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	256, // 129: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	258, // 128: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	258, // 129: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	143, // 130: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	256, // 131: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	258, // 131: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
 	159, // 132: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	256, // 133: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	258, // 133: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	163, // 134: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
 	167, // 135: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	256, // 136: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	258, // 136: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
 	143, // 137: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	171, // 138: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	256, // 139: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	258, // 139: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	173, // 140: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	174, // 141: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	174, // 142: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -18297,7 +18405,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	200, // 157: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
 	93,  // 158: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
 	97,  // 159: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	256, // 160: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	258, // 160: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
 	201, // 161: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
 	232, // 162: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
 	203, // 163: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
@@ -18305,22 +18413,22 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	206, // 165: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
 	205, // 166: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
 	207, // 167: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	256, // 168: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	258, // 168: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
 	212, // 169: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
 	213, // 170: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
 	210, // 171: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
 	212, // 172: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	256, // 173: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	256, // 174: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	256, // 175: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	253, // 176: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	258, // 173: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	258, // 174: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	258, // 175: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	255, // 176: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
 	216, // 177: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
 	19,  // 178: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
 	1,   // 179: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
 	218, // 180: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
 	217, // 181: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	254, // 182: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	255, // 183: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	256, // 182: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	257, // 183: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
 	219, // 184: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
 	220, // 185: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
 	222, // 186: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
@@ -18329,7 +18437,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	224, // 189: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
 	221, // 190: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
 	19,  // 191: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	247, // 192: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	249, // 192: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
 	224, // 193: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
 	233, // 194: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
 	238, // 195: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
@@ -18337,181 +18445,184 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	236, // 197: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
 	237, // 198: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
 	241, // 199: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	255, // 200: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	245, // 201: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 202: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 203: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 204: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 205: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 206: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 207: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 208: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 209: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 210: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 211: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 212: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 213: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 214: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 215: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 216: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 217: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 218: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 219: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 220: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 221: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 222: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 223: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 224: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 225: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 226: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 227: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 228: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 229: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	89,  // 230: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	91,  // 231: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	93,  // 232: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	95,  // 233: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	97,  // 234: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	99,  // 235: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	101, // 236: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	103, // 237: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	107, // 238: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	109, // 239: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	111, // 240: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	113, // 241: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	116, // 242: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	119, // 243: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	121, // 244: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	123, // 245: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	127, // 246: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	130, // 247: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	140, // 248: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	144, // 249: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	146, // 250: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	153, // 251: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	155, // 252: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	157, // 253: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	159, // 254: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	163, // 255: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	168, // 256: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	170, // 257: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	175, // 258: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	177, // 259: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	179, // 260: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	181, // 261: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	183, // 262: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	185, // 263: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	187, // 264: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	189, // 265: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	191, // 266: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	193, // 267: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	195, // 268: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	202, // 269: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	209, // 270: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	214, // 271: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	225, // 272: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	228, // 273: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	230, // 274: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	161, // 275: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	165, // 276: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	148, // 277: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	150, // 278: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	133, // 279: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	136, // 280: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	138, // 281: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	234, // 282: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	239, // 283: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	242, // 284: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	244, // 285: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	3,   // 286: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 287: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 288: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 289: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 290: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 291: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 292: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 293: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 294: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 295: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 296: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 297: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 298: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 299: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 300: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 301: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 302: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 303: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 304: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 305: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 306: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 307: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 308: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 309: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 310: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 311: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 312: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 313: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	90,  // 314: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	92,  // 315: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	94,  // 316: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	96,  // 317: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	98,  // 318: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	100, // 319: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	102, // 320: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	104, // 321: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	108, // 322: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	110, // 323: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	112, // 324: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	114, // 325: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	117, // 326: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	120, // 327: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	122, // 328: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	124, // 329: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	128, // 330: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	131, // 331: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	141, // 332: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	145, // 333: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	147, // 334: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	154, // 335: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	156, // 336: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	158, // 337: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	160, // 338: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	164, // 339: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	169, // 340: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	172, // 341: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	176, // 342: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	178, // 343: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	180, // 344: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	182, // 345: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	184, // 346: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	186, // 347: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	188, // 348: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	190, // 349: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	192, // 350: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	194, // 351: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	196, // 352: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	208, // 353: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	211, // 354: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	215, // 355: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	227, // 356: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	229, // 357: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	231, // 358: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	162, // 359: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	166, // 360: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	149, // 361: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	151, // 362: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	134, // 363: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	137, // 364: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	139, // 365: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	235, // 366: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	240, // 367: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	243, // 368: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	246, // 369: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	286, // [286:370] is the sub-list for method output_type
-	202, // [202:286] is the sub-list for method input_type
-	202, // [202:202] is the sub-list for extension type_name
-	202, // [202:202] is the sub-list for extension extendee
-	0,   // [0:202] is the sub-list for field type_name
+	257, // 200: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	241, // 201: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	247, // 202: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 203: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	22,  // 204: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	25,  // 205: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	29,  // 206: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	31,  // 207: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	33,  // 208: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	38,  // 209: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	36,  // 210: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	41,  // 211: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	43,  // 212: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	45,  // 213: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	47,  // 214: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	49,  // 215: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	51,  // 216: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	54,  // 217: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	59,  // 218: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	62,  // 219: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	64,  // 220: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	66,  // 221: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	69,  // 222: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	20,  // 223: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	71,  // 224: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	73,  // 225: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	75,  // 226: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	78,  // 227: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	80,  // 228: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	85,  // 229: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	87,  // 230: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	89,  // 231: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	91,  // 232: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	93,  // 233: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	95,  // 234: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	97,  // 235: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	99,  // 236: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	101, // 237: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	103, // 238: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	107, // 239: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	109, // 240: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	111, // 241: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	113, // 242: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	116, // 243: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	119, // 244: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	121, // 245: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	123, // 246: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	127, // 247: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	130, // 248: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	140, // 249: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	144, // 250: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	146, // 251: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	153, // 252: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	155, // 253: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	157, // 254: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	159, // 255: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	163, // 256: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	168, // 257: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	170, // 258: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	175, // 259: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	177, // 260: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	179, // 261: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	181, // 262: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	183, // 263: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	185, // 264: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	187, // 265: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	189, // 266: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	191, // 267: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	193, // 268: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	195, // 269: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	202, // 270: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	209, // 271: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	214, // 272: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	225, // 273: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	228, // 274: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	230, // 275: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	161, // 276: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	165, // 277: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	148, // 278: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	150, // 279: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	133, // 280: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	136, // 281: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	138, // 282: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	234, // 283: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	239, // 284: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	242, // 285: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	246, // 286: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	244, // 287: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	3,   // 288: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	24,  // 289: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	28,  // 290: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	30,  // 291: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	32,  // 292: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	34,  // 293: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	39,  // 294: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	37,  // 295: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	42,  // 296: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	44,  // 297: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	46,  // 298: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	48,  // 299: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	50,  // 300: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	53,  // 301: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	56,  // 302: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	61,  // 303: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	63,  // 304: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	65,  // 305: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	67,  // 306: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	70,  // 307: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	21,  // 308: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	72,  // 309: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	74,  // 310: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	77,  // 311: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	79,  // 312: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	81,  // 313: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	86,  // 314: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	88,  // 315: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	90,  // 316: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	92,  // 317: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	94,  // 318: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	96,  // 319: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	98,  // 320: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	100, // 321: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	102, // 322: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	104, // 323: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	108, // 324: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	110, // 325: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	112, // 326: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	114, // 327: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	117, // 328: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	120, // 329: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	122, // 330: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	124, // 331: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	128, // 332: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	131, // 333: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	141, // 334: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	145, // 335: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	147, // 336: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	154, // 337: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	156, // 338: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	158, // 339: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	160, // 340: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	164, // 341: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	169, // 342: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	172, // 343: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	176, // 344: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	178, // 345: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	180, // 346: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	182, // 347: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	184, // 348: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	186, // 349: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	188, // 350: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	190, // 351: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	192, // 352: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	194, // 353: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	196, // 354: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	208, // 355: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	211, // 356: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	215, // 357: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	227, // 358: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	229, // 359: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	231, // 360: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	162, // 361: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	166, // 362: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	149, // 363: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	151, // 364: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	134, // 365: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	137, // 366: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	139, // 367: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	235, // 368: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	240, // 369: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	243, // 370: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	248, // 371: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	245, // 372: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	288, // [288:373] is the sub-list for method output_type
+	203, // [203:288] is the sub-list for method input_type
+	203, // [203:203] is the sub-list for extension type_name
+	203, // [203:203] is the sub-list for extension extendee
+	0,   // [0:203] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -18622,14 +18733,14 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[230].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[233].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[242].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   253,
+			NumMessages:   255,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -107,6 +107,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   // A second attempt would also hit the calls that have failed or were queued since the first.
   retryQueuedCalls: "at most once",
   discardQueuedCalls: "at most once",
+  importQueuedCalls: "idempotent",
 };
 
 /** `request` must be a request of `method`. */

@@ -111,6 +111,7 @@ const METHODS: Readonly<Record<ClientMethodName, Permission>> = {
   listQueuedCalls: "read",
   retryQueuedCalls: "write",
   discardQueuedCalls: "write",
+  importQueuedCalls: "write",
 };
 
 /** Paths that need only "read". All other paths need "write". */

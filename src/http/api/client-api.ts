@@ -127,6 +127,7 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   methods.listQueuedCalls,
   methods.retryQueuedCalls,
   methods.discardQueuedCalls,
+  methods.importQueuedCalls,
 ]);
 
 export function createClientApi(

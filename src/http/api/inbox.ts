@@ -4,8 +4,13 @@ import type { ClientParts } from "../../node/core.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 
-const { countQueuedCalls, listQueuedCalls, retryQueuedCalls, discardQueuedCalls } =
-  InboxService.method;
+const {
+  countQueuedCalls,
+  listQueuedCalls,
+  retryQueuedCalls,
+  discardQueuedCalls,
+  importQueuedCalls,
+} = InboxService.method;
 
 /** Handlers for an operator's calls on the inbox. `callerOf` gives a client's address and scope, for the log. */
 export function inboxRoutes(
@@ -46,5 +51,8 @@ export function inboxRoutes(
       });
       return { discarded: await parts.inboxAdmin.discard(request, call) };
     }),
+    serve(importQueuedCalls, async (request, call) => ({
+      newIds: await parts.inboxAdmin.importCalls(request, call),
+    })),
   ];
 }

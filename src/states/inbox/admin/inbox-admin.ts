@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { errorFields, usageError } from "../../../errors.ts";
+import { errorFields, HedgerowError, usageError } from "../../../errors.ts";
 import type {
   DiscardQueuedCallsRequest,
+  ImportQueuedCallsRequest,
   ListQueuedCallsRequest,
   ListQueuedCallsResponseSchema,
   RetryQueuedCallsRequest,
@@ -19,9 +20,15 @@ import type {
 } from "../../../store/inbox-admin-ports.ts";
 import { rolesByPrefix } from "../../../store/queue-grants.ts";
 import { maybeChangedCallsError, mayHaveWritten } from "../../admin/unknown-outcomes.ts";
-import { callToWire, formatPosition, MAX_PAGE_CALLS, parsePosition } from "./listed-call.ts";
+import {
+  callFromWire,
+  callToWire,
+  formatPosition,
+  MAX_PAGE_CALLS,
+  parsePosition,
+  UUID,
+} from "./listed-call.ts";
 
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Maximum milliseconds by which the check of the flag's prefixes delays a node's start. */
 const FLAG_CHECK_MS = 5_000;
 
@@ -152,6 +159,20 @@ export class InboxAdmin {
     if (all === (id !== ""))
       throw usageError("it is unclear which calls to discard: give either `id` or `all`");
     return await this.#change("discard", key, id, call);
+  }
+
+  /** Resolves to the ids of the calls that were new. Throws `not_supported` if the database has no inbox. */
+  async importCalls(request: ImportQueuedCallsRequest, call: CallOptions): Promise<string[]> {
+    if (request.calls.length > MAX_PAGE_CALLS)
+      throw usageError(`importQueuedCalls: it has too many calls: give at most ${MAX_PAGE_CALLS}`);
+    const calls = request.calls.map(callFromWire);
+    const ids = calls.map(({ id }) => id);
+    const newIds = await this.#withInbox(call, (store, rest) =>
+      request.dryRun ? store.findNew(ids, rest()) : store.importCalls(calls, rest()),
+    );
+    if (newIds !== null) return newIds;
+    const fix = "run the nodes on PostgreSQL with --inbox";
+    throw new HedgerowError("not_supported", `this database has no inbox: ${fix}`);
   }
 
   async #discardAmong(

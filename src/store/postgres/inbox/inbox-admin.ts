@@ -4,6 +4,7 @@ import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { GuardedWriter, writeGuard } from "../connection/guarded-writer.ts";
 import type { Tables } from "../schema/tables.ts";
 import { AGE, countCalls, FAILED_ATTEMPTS } from "./inbox-counts.ts";
+import { postgresInboxImport } from "./inbox-import.ts";
 import type { InboxSetup } from "./inbox-setup.ts";
 import { isWaitingAmong } from "./inbox-statements.ts";
 
@@ -74,6 +75,8 @@ export function postgresInboxAdmin(
       const [row] = await writer.write("discard queued calls", options, text, [prefix, ids]);
       return Number(row?.changed);
     },
+
+    ...postgresInboxImport(reads, writer, tables),
 
     async readId(options = {}) {
       const values = [tables.log, `${tables.logName}_inbox`];

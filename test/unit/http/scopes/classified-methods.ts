@@ -205,6 +205,6 @@ export const CLOSED_METHODS = `
   send broadcast streamToLeader streamBroadcast openStream writeStream readStream awaitStreams closeStream
   holdLock holdSemaphore keepHold watchMembers owner shards lookUpSharder stepDown
   statePrefixes addStatePrefix removeStatePrefix alarmCounts alarms retryAlarms sharedSchedules countQueuedCalls
-  spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree`
+  importQueuedCalls spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree`
   .trim()
   .split(/\s+/) as MethodName[];

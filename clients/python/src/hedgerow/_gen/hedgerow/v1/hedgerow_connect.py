@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -8183,6 +8183,15 @@ class InboxService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    async def import_queued_calls(self, request: ImportQueuedCallsRequest, ctx: RequestContext[ImportQueuedCallsRequest, ImportQueuedCallsResponse], /) -> ImportQueuedCallsResponse:
+        """
+        Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+        run. Needs `rw`, and a token without a scope. Since 0.12.0.
+
+        - `not_supported`: the database has no inbox.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     @classmethod
     def desc(cls) -> DescService:
         """Returns the descriptor for this service."""
@@ -8244,6 +8253,17 @@ class InboxServiceASGIApplication(ConnectASGIApplication[InboxService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.discard_queued_calls,
+                ),
+                "/hedgerow.v1.InboxService/ImportQueuedCalls": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ImportQueuedCalls",
+                        service_name="hedgerow.v1.InboxService",
+                        input=ImportQueuedCallsRequest,
+                        output=ImportQueuedCallsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.import_queued_calls,
                 ),
             },
             interceptors=interceptors,
@@ -8363,6 +8383,32 @@ class InboxServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def import_queued_calls(
+        self,
+        request: ImportQueuedCallsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ImportQueuedCallsResponse:
+        """
+        Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+        run. Needs `rw`, and a token without a scope. Since 0.12.0.
+
+        - `not_supported`: the database has no inbox.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ImportQueuedCalls",
+                service_name="hedgerow.v1.InboxService",
+                input=ImportQueuedCallsRequest,
+                output=ImportQueuedCallsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class InboxServiceSync(Protocol):
     """
@@ -8398,6 +8444,15 @@ class InboxServiceSync(Protocol):
         response. Needs `rw` for the key or prefix.
 
         - `timeout`, `outcome_unknown`, `stopped`: the calls may have been deleted. List them and decide again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def import_queued_calls(self, request: ImportQueuedCallsRequest, ctx: RequestContext[ImportQueuedCallsRequest, ImportQueuedCallsResponse], /) -> ImportQueuedCallsResponse:
+        """
+        Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+        run. Needs `rw`, and a token without a scope. Since 0.12.0.
+
+        - `not_supported`: the database has no inbox.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -8460,6 +8515,17 @@ class InboxServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.discard_queued_calls,
+                ),
+                "/hedgerow.v1.InboxService/ImportQueuedCalls": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ImportQueuedCalls",
+                        service_name="hedgerow.v1.InboxService",
+                        input=ImportQueuedCallsRequest,
+                        output=ImportQueuedCallsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.import_queued_calls,
                 ),
             },
             interceptors=interceptors,
@@ -8573,6 +8639,32 @@ class InboxServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.InboxService",
                 input=DiscardQueuedCallsRequest,
                 output=DiscardQueuedCallsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def import_queued_calls(
+        self,
+        request: ImportQueuedCallsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ImportQueuedCallsResponse:
+        """
+        Queues the calls of an export, in their order and with their ids. Queues each id only once, even after its call has
+        run. Needs `rw`, and a token without a scope. Since 0.12.0.
+
+        - `not_supported`: the database has no inbox.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ImportQueuedCalls",
+                service_name="hedgerow.v1.InboxService",
+                input=ImportQueuedCallsRequest,
+                output=ImportQueuedCallsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
+import { ExportRecords } from "../../src/cli/transfer/export-records.ts";
 import { KeySpool, type SpooledKey } from "../../src/cli/transfer/key-spool.ts";
 import { ProgressLine } from "../../src/cli/transfer/progress-line.ts";
 import { readInput } from "../../src/cli/transfer/read-input.ts";
@@ -55,10 +56,12 @@ async function read(bytes: Uint8Array, chunkBytes: number): Promise<SpooledKey[]
     });
   const context = { ...cliKit([]).context, stdin };
   using spool = new KeySpool();
+  using records = new ExportRecords();
   await readInput(context, {
     file: "-",
     leaseTtlMs: null,
     spool,
+    records,
     progress: new ProgressLine(context),
   });
   return [...spool.batches(2, 10)].flat();

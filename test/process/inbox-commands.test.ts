@@ -175,7 +175,7 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
     ]);
     expect(await run("export --prefix subs/")).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("the export lacks the queued calls"),
+      stderr: expect.stringContaining("4 queued calls"),
     });
     expect((await run("export --prefix flags/")).stderr).not.toContain("queued");
     expect((await untilCounted()).split("\n")).toEqual(
@@ -196,9 +196,12 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, "queue
     ]);
     expect(await scrape()).toMatch(/\{call="inbox_admin",code="store_failed"\} [1-9]/); // the alert reads this
     await run("put subs/2 {}");
-    for (const line of ["actor show subs/2", "export"])
+    for (const [line, code] of [
+      ["actor show subs/2", 0],
+      ["export", 1],
+    ] as const)
       expect(await run(line)).toMatchObject({
-        code: 0,
+        code,
         stderr: expect.stringMatching(/queued calls.*permission denied/),
       });
   });

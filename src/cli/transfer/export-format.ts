@@ -1,15 +1,16 @@
 import { parseTtl } from "../../api/checks/keys.ts";
 import { usageError } from "../../errors.ts";
 import { type HistoryTimes, historyTimesOf } from "../../keys/state-prefixes/history-setting.ts";
+import { type ExportRecords, RFC_3339 } from "./export-records.ts";
 import type { InputEntry } from "./input-format.ts";
 import { jsonFields, type JsonReader } from "./json-reader.ts";
 import type { SpooledKey } from "./key-spool.ts";
 
-// Hedgerow's own format, which docs/reference/export.md defines. Every later release must read version 1.
+// Hedgerow's own format, which docs/reference/export.md defines. Every later release must read each version.
 
 const FORMAT = "hedgerow-keys";
-const VERSION = 1;
-const RFC_3339 = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+/** An export without pauses and queued calls keeps the first version, which every release can import. */
+const VERSIONS = { ofKeys: 1, withRecords: 2 } as const;
 
 /** Minimum `ttl` of a put. A key with less time left gets this one. */
 export const MIN_TTL_MS = 1_000;
@@ -23,10 +24,14 @@ export interface ExportedPrefixes {
 const NO_PREFIXES: ExportedPrefixes = { prefixes: [], historyTimes: new Map() };
 
 /** The first line. `exportedAt` is in milliseconds since the epoch. */
-export function exportHeader(exportedAt: number, { prefixes, historyTimes } = NO_PREFIXES): string {
+export function exportHeader(
+  exportedAt: number,
+  { prefixes, historyTimes } = NO_PREFIXES,
+  hasRecords = false,
+): string {
   const header = {
     format: FORMAT,
-    version: VERSION,
+    version: hasRecords ? VERSIONS.withRecords : VERSIONS.ofKeys,
     time: new Date(exportedAt).toISOString(),
     statePrefixes: prefixes.length === 0 ? undefined : prefixes,
     keepHistoryMs: historyTimes.size === 0 ? undefined : Object.fromEntries(historyTimes),
@@ -50,6 +55,13 @@ export function isExportHeader(value: unknown): boolean {
   return jsonFields(value).format === FORMAT;
 }
 
+/** Gets the parts of an export that are no keys. */
+export interface ExportReceiver {
+  /** Called for each header. */
+  readonly onPrefixes: (exported: ExportedPrefixes) => void;
+  readonly records: ExportRecords;
+}
+
 /**
  * Reads one export up to its last object. `readNext` reads each object after the header, and returns undefined if there
  * is none. Throws `invalid_argument` for another format or version.
@@ -58,7 +70,7 @@ export async function* readExport(
   reader: JsonReader,
   header: unknown,
   readNext: () => Promise<unknown>,
-  onPrefixes: (exported: ExportedPrefixes) => void,
+  { onPrefixes, records }: ExportReceiver,
 ): AsyncGenerator<InputEntry> {
   const exportedAt = timeOfHeader(reader, header);
   onPrefixes({
@@ -78,7 +90,7 @@ export async function* readExport(
       const fix = "export again, or correct the count if you added or removed lines";
       throw reader.lineError(`has another "count" than the ${count} of the keys before it`, fix);
     }
-    yield entryOf(reader, fields, exportedAt);
+    if (!records.addLine(reader, fields)) yield entryOf(reader, fields, exportedAt);
   }
 }
 
@@ -86,11 +98,11 @@ function timeOfHeader(reader: JsonReader, header: unknown): number {
   if (!isExportHeader(header))
     throw reader.lineError("is not the header of an export", FORMATS_FIX);
   const { version, time } = jsonFields(header);
-  if (typeof version === "number" && version > VERSION)
+  if (typeof version === "number" && version > VERSIONS.withRecords)
     throw reader.lineError(`names version ${version} of the format`, "use a newer hedgerow");
   const exportedAt = typeof time === "string" && RFC_3339.test(time) ? Date.parse(time) : NaN;
-  if (version !== VERSION || Number.isNaN(exportedAt))
-    throw reader.lineError('needs "version": 1, and a "time" as in RFC 3339');
+  if ((version !== VERSIONS.ofKeys && version !== VERSIONS.withRecords) || Number.isNaN(exportedAt))
+    throw reader.lineError('needs "version": 1 or 2, and a "time" as in RFC 3339');
   return exportedAt;
 }
 

@@ -11,12 +11,14 @@ import type { CliContext } from "../context.ts";
 import { createWhole } from "../create-whole.ts";
 import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
+import { ExportRecords } from "./export-records.ts";
 import { gzipChunks } from "./gzip-chunks.ts";
-import { inboxWarning } from "./inbox-warning.ts";
 import { KeySpool } from "./key-spool.ts";
-import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
+import { readPauses } from "./pauses.ts";
+import { countOf, groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
 import { readClusterKeys } from "./read-cluster-keys.ts";
+import { readQueuedCalls } from "./read-queued-calls.ts";
 import { readExportedPrefixes } from "./read-state-prefixes.ts";
 
 /** Limits of one write to the output. */
@@ -49,6 +51,7 @@ export default command({
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
     using ephemeral = new KeySpool();
+    using records = new ExportRecords();
     const mayBePrefix = file !== "-" && config.prefix === "";
     // This warning comes first, since a prefix is seldom a path that the user can write.
     const looksLikePrefix = mayBePrefix && extname(file) === "";
@@ -59,7 +62,10 @@ export default command({
 
     // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
-      const header = await withBulkClient(context, config, async (client, hints) => {
+      const header = await withBulkClient(context, config, async (client) => {
+        using earlierCalls = new KeySpool();
+        for await (const { call } of readQueuedCalls(client, config.prefix))
+          earlierCalls.add({ key: call, value: "", ttlMs: null });
         const now = await readClusterClock(client, context.runtime.clock);
         const time = now();
         const read = { context, client, timeoutMs: config.timeout };
@@ -69,12 +75,19 @@ export default command({
           isPrefixOfKey ||= mayBePrefix && entries.some(({ key }) => key.startsWith(file));
           progress.update("read", spool.count);
         }
-        const warning = await inboxWarning(hints, config.prefix);
-        if (warning !== null) await progress.remark(warning);
-        return exportHeader(time, await readExportedPrefixes(client, config.prefix));
+        // A call that still waits after the snapshot has had no effect in it.
+        for await (const call of readQueuedCalls(client, config.prefix)) {
+          records.calls.add(call.call, call);
+          earlierCalls.delete(call.call);
+        }
+        if (earlierCalls.count > 0) await progress.remark(endedCallsWarning(earlierCalls.count));
+        for await (const pause of readPauses(client, config.prefix))
+          records.pauses.add(pause.schedule, pause);
+        const prefixes = await readExportedPrefixes(client, config.prefix);
+        return exportHeader(time, prefixes, records.count > 0);
       }).catch(explainReadError);
       progress.erase();
-      yield* exportChunks(context, spool, header);
+      yield* exportChunks(context, spool, records, header);
     }
 
     if (file === "-") for await (const chunk of chunks()) await context.stdout.writeBytes(chunk);
@@ -88,12 +101,20 @@ export default command({
     if (isPrefixOfKey && !looksLikePrefix) await progress.remark(prefixWarning(file));
     const leftOut =
       ephemeral.count === 0 ? "" : `, and left out ${groupedDigits(ephemeral.count)} ephemeral`;
-    await progress.remark(`exported ${keyCount(spool.count)}${leftOut}`);
+    const parts = [keyCount(spool.count)];
+    if (records.pauses.count > 0) parts.push(countOf(records.pauses.count, "pause"));
+    if (records.calls.count > 0) parts.push(countOf(records.calls.count, "queued call"));
+    await progress.remark(`exported ${parts.join(", ")}${leftOut}`);
   },
 });
 
 function prefixWarning(file: string): string {
   return `${file} names the file for all keys: if you meant a prefix, give it with --prefix`;
+}
+
+function endedCallsWarning(count: number): string {
+  const problem = `${countOf(count, "queued call")} ended during the export, whose states may be older`;
+  return `${problem}: before a move, stop the services, and export again`;
 }
 
 function stoppedError(): HedgerowError {
@@ -140,6 +161,7 @@ function remainingMs({ ttl, timestamp }: Entry, { time, readAt }: EntryTimes): n
 function* exportChunks(
   { stop }: CliContext,
   spool: KeySpool,
+  records: ExportRecords,
   header: string,
 ): Generator<Uint8Array> {
   yield Buffer.from(header);
@@ -147,7 +169,13 @@ function* exportChunks(
     yield Buffer.from(batch.map(exportLine).join(""));
     if (stop.aborted) throw stoppedError();
   }
-  yield Buffer.from(exportTrailer(spool.count));
+  for (const part of [records.pauses, records.calls]) {
+    for (const batch of part.batches()) {
+      yield Buffer.from(batch.map((record) => `${JSON.stringify(record)}\n`).join(""));
+      if (stop.aborted) throw stoppedError();
+    }
+  }
+  yield Buffer.from(exportTrailer(spool.count + records.count));
 }
 
 /** Only this user can read the file, since values may be secrets. */

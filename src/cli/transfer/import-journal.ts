@@ -6,7 +6,7 @@ import { KeySpool, type SpooledKey } from "./key-spool.ts";
 import { listPages } from "./read-cluster-keys.ts";
 
 /** All releases with transactions let a client write the rows of schedules, and hide them from lists, watches and exports. */
-const JOURNAL_ROWS = `${SCHEDULE_ROWS}imported/`;
+export const JOURNAL_ROWS = `${SCHEDULE_ROWS}imported/`;
 /** Name of the row that marks a round as complete. */
 const END = "end";
 
@@ -51,6 +51,7 @@ export class ImportJournal implements Disposable {
   readonly #indexes = new KeySpool();
   readonly #digestPrefix: string;
   readonly #indexPrefix: string;
+  #loaded: Promise<void> | null = null;
   #round = 1;
   #isComplete = false;
   #hasAddedDigests = false;
@@ -63,7 +64,13 @@ export class ImportJournal implements Disposable {
     this.#indexPrefix = `${JOURNAL_ROWS}${options.ids.ofPlainKeys}/`;
   }
 
-  async load(): Promise<void> {
+  /** Reads the journal at its first call. */
+  load(): Promise<void> {
+    this.#loaded ??= this.#read();
+    return this.#loaded;
+  }
+
+  async #read(): Promise<void> {
     let lastComplete = 0;
     for await (const rows of listPages(this.client, this.#digestPrefix)) {
       for (const row of rows) {

@@ -1,11 +1,24 @@
+import type { FullClient } from "../../client/protocol-client.ts";
 import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { keyOfAlarmRow } from "../../keys/read/prefix-rules.ts";
 import { withReleasedAlarms } from "./held-alarms.ts";
 import type { ImportJournal } from "./import-journal.ts";
 import type { SpooledKey } from "./key-spool.ts";
+import type { ProgressLine } from "./progress-line.ts";
 
 /** What an import does with a valid key. `kept`: the cluster's key differs or was deleted, and stays so. */
 export type KeyOutcome = "created" | "replaced" | "unchanged" | "kept" | "expired";
+
+/** The outcomes of an input's pauses or queued calls. */
+export type RecordCounts = Record<"created" | "unchanged" | "kept", number>;
+
+/** The options of an import of pauses or queued calls. */
+export interface RecordImport {
+  readonly client: FullClient;
+  readonly progress: ProgressLine;
+  readonly dryRun: boolean;
+  readonly replace: boolean;
+}
 
 export interface PlannedKey extends SpooledKey {
   readonly outcome: KeyOutcome;

@@ -4,11 +4,14 @@ import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { CallImporter } from "./call-importer.ts";
+import { ExportRecords } from "./export-records.ts";
 import { importHistoryTimes } from "./history-times.ts";
 import { ImportJournal } from "./import-journal.ts";
 import { KeyImporter } from "./key-importer.ts";
 import { KeySpool } from "./key-spool.ts";
-import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
+import { importPauses } from "./pauses.ts";
+import { countOf, groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
 import { quotedKey, readInput } from "./read-input.ts";
 import { readStatePrefixes } from "./read-state-prefixes.ts";
@@ -48,11 +51,13 @@ export default command({
   async run(context, config, [file = "-"]) {
     const { dryRun, replace, skipInvalid, leaseTtl } = config;
     using spool = new KeySpool();
+    using records = new ExportRecords();
     using progress = new ProgressLine(context);
     const input = await readInput(context, {
       file,
       leaseTtlMs: leaseTtl,
       spool,
+      records,
       progress,
     });
     const { invalid, ids, historyTimes } = input;
@@ -60,12 +65,11 @@ export default command({
       const problem = `${keyCount(invalid)} cannot be imported, so nothing was written`;
       throw usageError(`${problem}: correct the input, or add --skip-invalid`);
     }
-    const counts = await withBulkClient(context, config, async (client) => {
+    const { keys, pauses, calls } = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
       const prefixes = await readStatePrefixes(client);
       const warning = silentAlarmsWarning(prefixes, spool);
       if (warning !== null) await progress.remark(warning);
-      await importHistoryTimes({ client, progress, dryRun }, historyTimes);
       const alarmRoots = ALARM_ROOTS.filter((root) => spool.hasPrefix(root));
       const actorPrefixes = [...ALARM_ROOTS, ...(prefixes ?? [])];
       const isActorKey = (key: string) =>
@@ -75,9 +79,22 @@ export default command({
         isActorKey(key) || [CALL_ROWS, ...input.prefixes].some((prefix) => key.startsWith(prefix));
       using journal = new ImportJournal(client, { ids, replace, belongsToActor });
       const options = { client, replace, dryRun, now, progress, journal, isActorKey, alarmRoots };
+      const ofRecords = { client, progress, dryRun, replace };
+      using callImporter = new CallImporter(records.calls, {
+        ...ofRecords,
+        keys: spool,
+        journal,
+        skipInvalid,
+      });
+      await callImporter.plan();
+      await importHistoryTimes({ client, progress, dryRun }, historyTimes);
       using importer = new KeyImporter(spool, options);
       try {
-        return await importer.importAll();
+        return {
+          keys: { ...(await importer.importAll()), invalid },
+          pauses: await importPauses(records.pauses, ofRecords),
+          calls: await callImporter.queue(),
+        };
       } catch (error) {
         const done = `${groupedDigits(importer.done)} of ${keyCount(spool.count)}`;
         if (context.stop.aborted) {
@@ -95,8 +112,15 @@ export default command({
       }
     });
     progress.erase();
-    if (config.json) printJson(context.stdout, { dryRun, ...counts, invalid });
-    else context.stdout.write(summaryLine({ ...counts, invalid }, dryRun));
+    const [hasPauses, hasCalls] = [records.pauses.count > 0, records.calls.count > 0];
+    if (config.json) {
+      const ofRecords = { ...(hasPauses && { pauses }), ...(hasCalls && { calls }) };
+      return printJson(context.stdout, { dryRun, ...keys, ...ofRecords });
+    }
+    const lines = [summaryLine(keys, "key")];
+    if (hasPauses) lines.push(summaryLine(pauses, "pause"));
+    if (hasCalls) lines.push(summaryLine({ ...calls }, "queued call"));
+    context.stdout.write(`${lines.join("\n")}${dryRun ? " (dry run: nothing was written)" : ""}\n`);
   },
 });
 
@@ -126,14 +150,16 @@ function restoredAlarmsWarning(count: number, dryRun: boolean): string {
 }
 
 function alarmCount(count: number): string {
-  return `${groupedDigits(count)} ${count === 1 ? "alarm" : "alarms"}`;
+  return countOf(count, "alarm");
 }
 
 /** `3 keys: 2 created, 1 unchanged` */
-function summaryLine(counts: Readonly<Record<string, number>>, dryRun: boolean): string {
+function summaryLine(counts: Readonly<Record<string, number>>, noun: string): string {
   const outcomes = Object.entries(counts).filter(([, count]) => count > 0);
-  const total = keyCount(outcomes.reduce((sum, [, count]) => sum + count, 0));
+  const total = countOf(
+    outcomes.reduce((sum, [, count]) => sum + count, 0),
+    noun,
+  );
   const parts = outcomes.map(([outcome, count]) => `${groupedDigits(count)} ${outcome}`);
-  const line = parts.length === 0 ? total : `${total}: ${parts.join(", ")}`;
-  return dryRun ? `${line} (dry run: nothing was written)\n` : `${line}\n`;
+  return parts.length === 0 ? total : `${total}: ${parts.join(", ")}`;
 }

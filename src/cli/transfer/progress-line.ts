@@ -45,7 +45,12 @@ export class ProgressLine implements Disposable {
 
 /** `1 key`, `1,000 keys` */
 export function keyCount(count: number): string {
-  return `${groupedDigits(count)} ${count === 1 ? "key" : "keys"}`;
+  return countOf(count, "key");
+}
+
+/** `1 pause`, `1,000 pauses` */
+export function countOf(count: number, noun: string): string {
+  return `${groupedDigits(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** `1,000` */

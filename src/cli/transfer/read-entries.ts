@@ -1,7 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { readConsulEntries } from "./consul-format.ts";
 import { ETCD_START, isEtcdEntry, readEtcdEntries, readEtcdResponse } from "./etcd-format.ts";
-import { type ExportedPrefixes, FORMATS_FIX, isExportHeader, readExport } from "./export-format.ts";
+import { type ExportReceiver, FORMATS_FIX, isExportHeader, readExport } from "./export-format.ts";
 import type { InputEntry } from "./input-format.ts";
 import type { JsonReader } from "./json-reader.ts";
 
@@ -12,11 +12,9 @@ const INDENTED_START = /^\{\s*\n/;
 
 type Entries = AsyncIterable<InputEntry>;
 
-interface ReadOptions {
+interface ReadOptions extends ExportReceiver {
   /** Lifetime of etcd's keys with a lease, in milliseconds; null: such keys are invalid. */
   readonly leaseTtlMs: number | null;
-  /** Called for each header of Hedgerow's own format. */
-  readonly onPrefixes: (exported: ExportedPrefixes) => void;
 }
 
 /**
@@ -53,7 +51,7 @@ async function* findExports(
       if ((await reader.peek()) === "") return undefined;
       return isIndented ? await reader.readValue() : await reader.readLine();
     };
-    yield readExport(reader, await readNext(), readNext, options.onPrefixes);
+    yield readExport(reader, await readNext(), readNext, options);
   } else throw reader.lineError("is not the start of an export", FORMATS_FIX);
 }
 
@@ -76,7 +74,7 @@ async function* findExportsInArray(
       continue;
     }
     const first = await reader.readValue();
-    if (isExportHeader(first)) yield readExport(reader, first, readNext, options.onPrefixes);
+    if (isExportHeader(first)) yield readExport(reader, first, readNext, options);
     else if (isEtcdEntry(first))
       yield readEtcdEntries(reader, itemsFrom(first), options.leaseTtlMs);
     else yield readConsulEntries(reader, itemsFrom(first));

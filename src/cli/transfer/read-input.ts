@@ -7,6 +7,7 @@ import { chunksUntil } from "../operand.ts";
 import { malformedAlarmWarning } from "./alarm-warning.ts";
 import { unpackedChunks } from "./gzip-chunks.ts";
 import type { ExportedPrefixes } from "./export-format.ts";
+import type { ExportRecords } from "./export-records.ts";
 import { digestOf, type InputIds } from "./import-journal.ts";
 import type { InputEntry } from "./input-format.ts";
 import { JsonReader } from "./json-reader.ts";
@@ -26,6 +27,8 @@ interface InputOptions {
   /** Lifetime of etcd's keys with a lease, in milliseconds; null: such keys are invalid. */
   readonly leaseTtlMs: number | null;
   readonly spool: KeySpool;
+  /** Gets the pauses and queued calls. */
+  readonly records: ExportRecords;
   readonly progress: ProgressLine;
 }
 
@@ -42,7 +45,7 @@ interface InputSummary extends ExportedPrefixes {
  */
 export async function readInput(
   context: CliContext,
-  { file, leaseTtlMs, spool, progress }: InputOptions,
+  { file, leaseTtlMs, spool, records, progress }: InputOptions,
 ): Promise<InputSummary> {
   const chunks = fileChunks(context, file);
   try {
@@ -58,7 +61,7 @@ export async function readInput(
       prefixes.push(...exported.prefixes);
       for (const [prefix, ms] of exported.historyTimes) historyTimes.set(prefix, ms);
     };
-    for await (const entry of readEntries(reader, { leaseTtlMs, onPrefixes })) {
+    for await (const entry of readEntries(reader, { leaseTtlMs, onPrefixes, records })) {
       const index = count++;
       const problem =
         entry.problem ?? limitProblem(entry) ?? addToSpool(spool, { ...entry, index });

@@ -49,7 +49,6 @@ test(
         expect({ code, hints }, `${line} after ${name}: ${stderr}`).toEqual({ code: 0, hints: 1 });
         return stdout + stderr;
       };
-      expect(await run("export")).toMatch(/"subs\/1".*cannot check for queued calls/s);
       expect(await run("actor show subs/1")).toMatch(/state +\{\}.*cannot read the queued calls/s);
       await prepare(`states add unused-${n}/`);
       expect(await run(`states remove unused-${n}/`)).toContain("an unknown number of pending");

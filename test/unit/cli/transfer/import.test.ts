@@ -238,7 +238,7 @@ test.each<[string, string | Uint8Array]>([
   ["line 1 is not the start of an export", "key\nvalue\n"],
   ["line 1 is not the header of an export", FIRST + SECOND + TRAILER],
   ["line 1 is not the header of an export", JSON.stringify({ name: "secret" }, null, 2)],
-  ["line 1 names version 2 of the format", HEADER.replace('"version":1', '"version":2')],
+  ["line 1 names version 3 of the format", HEADER.replace('"version":1', '"version":3')],
   ['line 1 needs "version": 1, and a "time"', HEADER.replace("Z", "")],
   ["line 3 is not valid JSON", withThirdLine('{"key":"a","value":"secret}')],
   ["line 5 is not valid JSON", withThirdLine("\r\n\r\nsecret")],

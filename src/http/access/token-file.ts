@@ -94,7 +94,8 @@ class TokenFileReader {
   /** Throws `invalid_argument` for an invalid file. */
   async readFirst(): Promise<ListedToken[]> {
     this.#lastText = await this.#readText();
-    return (this.#inUse = this.#parse(this.#lastText));
+    this.#inUse = this.#parse(this.#lastText);
+    return this.#inUse;
   }
 
   /** Returns the tokens to use now. An unreadable file counts as empty. Throws only for a failure of the system. */

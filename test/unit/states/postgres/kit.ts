@@ -1,6 +1,7 @@
 import type { KeyState, KeyStep } from "../../../../src/api/key-states.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { INBOX, type InboxDatabase, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
+import type { PostgresServer } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
 import { startNode } from "../../node/postgres/kit.ts";
 
@@ -51,6 +52,13 @@ export function gate(): { readonly opened: Promise<void>; readonly open: () => v
   const { promise, resolve } = Promise.withResolvers<void>();
   atEnd(resolve);
   return { opened: promise, open: resolve };
+}
+
+/** Stops the server after the test's nodes, whose stop would otherwise wait for it. */
+export async function outlivingNodes(starting: Promise<PostgresServer>): Promise<PostgresServer> {
+  const server = await starting;
+  atEnd(() => server[Symbol.asyncDispose]());
+  return server;
 }
 
 export function range(length: number): number[] {

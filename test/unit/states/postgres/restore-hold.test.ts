@@ -11,7 +11,7 @@ import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { restoreDump } from "../../../kit/postgres/services.ts";
 import { until } from "../../../kit/wait.ts";
 import { SHORT_LEASE, startNode, urlOf } from "../../node/postgres/kit.ts";
-import { lists } from "./kit.ts";
+import { lists, outlivingNodes } from "./kit.ts";
 
 const RELEASE = "`hedgerow restore release`";
 const ALL_WORK = ["alarm", "client's job", "library's job", "queued call"];
@@ -74,7 +74,7 @@ async function copyOf(server: PostgresServer, store: string): Promise<string> {
 
 describeWithPostgres("the hold after a restore", () => {
   test("on a copy, all nodes hold all work, also after a restart, until one command releases it", async () => {
-    await using server = await PostgresServer.start();
+    const server = await outlivingNodes(PostgresServer.start());
     const store = await copyOf(server, await storeWork(server));
     const ran = new Set<string>();
     await (await startService(store, ran)).stop();
@@ -113,9 +113,9 @@ describeWithPostgres("the hold after a restore", () => {
   });
 
   test("a restored dump is held, and a release before its first node starts is not undone", async () => {
-    await using original = await PostgresServer.start();
+    const original = await outlivingNodes(PostgresServer.start());
     await (await startService(urlOf(original), new Set())).stop();
-    await using restored = await PostgresServer.start();
+    const restored = await outlivingNodes(PostgresServer.start());
     const heldAtStart = async () => {
       const service = await startService(urlOf(restored), new Set());
       return await service.metric().finally(service.stop);
@@ -128,10 +128,10 @@ describeWithPostgres("the hold after a restore", () => {
   });
 
   test("a restart and a failover hold nothing, and the command holds a copy of the server's files", async () => {
-    await using primary = await PostgresServer.start();
+    const primary = await outlivingNodes(PostgresServer.start());
     const store = await storeWork(primary);
-    await using snapshot = await PostgresServer.copy(primary);
-    await using replica = await PostgresServer.replica(primary);
+    const snapshot = await outlivingNodes(PostgresServer.copy(primary));
+    const replica = await outlivingNodes(PostgresServer.replica(primary));
     await replica.promote();
     const ran = new Set<string>();
     await startService(store.replace(primary.host, replica.host), ran);

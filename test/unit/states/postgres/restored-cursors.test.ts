@@ -9,6 +9,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { restoreDump } from "../../../kit/postgres/services.ts";
 import { SHORT_LEASE, startNode, urlOf } from "../../node/postgres/kit.ts";
+import { outlivingNodes } from "./kit.ts";
 
 const PREFIX = { prefix: "flags/" };
 
@@ -47,8 +48,8 @@ describeWithPostgres(
   "a cursor from after the backup expires in spite of newer writes, and others stay valid",
   () => {
     test("on a restored dump", async () => {
-      await using original = await PostgresServer.start();
-      await using restored = await PostgresServer.start();
+      const original = await outlivingNodes(PostgresServer.start());
+      const restored = await outlivingNodes(PostgresServer.start());
       await checkCursors(urlOf(original), () =>
         restoreDump(original, restored).then(() => urlOf(restored)),
       );

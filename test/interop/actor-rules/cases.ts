@@ -149,13 +149,16 @@ const PAUSES: Case[] = [
     ],
   },
   {
-    name: "the attempts of the alarm without a name take 511 seconds",
+    name: "the pauses of the alarm without a name double up to ten minutes",
     isOffline: true,
     moves: [
       call("on:plain:fail set:plain:0", "0"),
       pass(
-        DAY,
-        ...attemptsAt("plain", ...[0, 1, 3, 7, 15, 31, 63, 127, 255, 511].map((s) => s * 1e3)),
+        HOUR / 2,
+        ...attemptsAt(
+          "plain",
+          ...[0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 1023, 1623].map((s) => s * 1e3),
+        ),
       ),
     ],
   },

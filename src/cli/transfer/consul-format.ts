@@ -17,7 +17,6 @@ export async function* readConsulEntries(
       const problem = `has entry ${number} without Consul's "key", "flags" and "value" in base64`;
       throw reader.lineError(problem, FORMATS_FIX);
     }
-    const warning = flags === 0 ? undefined : "its flags are not imported";
-    yield { ...entryOfBytes(`entry ${number}`, key, valueBytes), warning };
+    yield { ...entryOfBytes(`entry ${number}`, key, valueBytes), hasFlags: flags !== 0 };
   }
 }

@@ -38,7 +38,11 @@ export default command({
       },
       skipInvalid: {
         ...values.SWITCH,
-        help: "leave out entries that cannot be imported, such as binary values; without this flag, such an entry stops the import before it writes anything",
+        help: "leave out entries that cannot be imported, such as binary values, or queued calls if the cluster has no inbox; without this flag, such an entry stops the import before it writes anything",
+      },
+      dropFlags: {
+        ...values.SWITCH,
+        help: "import the keys that had flags in Consul, without their flags; without this flag, such keys cannot be imported",
       },
       leaseTtl: {
         ...values.optionalTtl,
@@ -49,13 +53,14 @@ export default command({
     ...JSON_FLAG,
   },
   async run(context, config, [file = "-"]) {
-    const { dryRun, replace, skipInvalid, leaseTtl } = config;
+    const { dryRun, replace, skipInvalid, dropFlags, leaseTtl } = config;
     using spool = new KeySpool();
     using records = new ExportRecords();
     using progress = new ProgressLine(context);
     const input = await readInput(context, {
       file,
       leaseTtlMs: leaseTtl,
+      dropFlags,
       spool,
       records,
       progress,

@@ -12,8 +12,8 @@ export interface InputEntry {
   readonly exportedAt?: number | undefined;
   /** The reason why the entry cannot be imported, with its fix. */
   readonly problem?: string | undefined;
-  /** A part of the entry that does not move. */
-  readonly warning?: string | undefined;
+  /** Whether the entry has Consul's flags, which no key can keep. */
+  readonly hasFlags?: boolean | undefined;
 }
 
 /** null if the value is no text in base64. */

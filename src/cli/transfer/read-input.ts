@@ -20,12 +20,15 @@ import { utf8Chunks, withLineFeeds } from "./utf8-chunks.ts";
 const SHOWN_KEY_LENGTH = 200;
 /** Characters of the checksum of an input's names. It tells inputs apart, and is too short to single out a name. */
 const CHECKSUM_LENGTH = 3;
+const FLAGS_PROBLEM = "its flags would be lost: give --drop-flags to import only its value";
 
 interface InputOptions {
   /** Path of the input; `-`: stdin. */
   readonly file: string;
   /** Lifetime of etcd's keys with a lease, in milliseconds; null: such keys are invalid. */
   readonly leaseTtlMs: number | null;
+  /** Whether an entry with Consul's flags is valid. Default false. */
+  readonly dropFlags?: boolean;
   readonly spool: KeySpool;
   /** Gets the pauses and queued calls. */
   readonly records: ExportRecords;
@@ -45,7 +48,7 @@ interface InputSummary extends ExportedPrefixes {
  */
 export async function readInput(
   context: CliContext,
-  { file, leaseTtlMs, spool, records, progress }: InputOptions,
+  { file, leaseTtlMs, dropFlags = false, spool, records, progress }: InputOptions,
 ): Promise<InputSummary> {
   const chunks = fileChunks(context, file);
   try {
@@ -64,12 +67,15 @@ export async function readInput(
     for await (const entry of readEntries(reader, { leaseTtlMs, onPrefixes, records })) {
       const index = count++;
       const problem =
-        entry.problem ?? limitProblem(entry) ?? addToSpool(spool, { ...entry, index });
+        entry.problem ??
+        (entry.hasFlags && !dropFlags ? FLAGS_PROBLEM : undefined) ??
+        limitProblem(entry) ??
+        addToSpool(spool, { ...entry, index });
       namesDigest = digestOf(namesDigest, entry.key);
       if (problem !== undefined) invalid++;
       exportedAt ??= entry.exportedAt;
       if (exportedAt === undefined) digest = digestOf(digest, entry.key, entry.value);
-      const remark = problem ?? entry.warning ?? malformedAlarmWarning(entry);
+      const remark = problem ?? malformedAlarmWarning(entry);
       if (remark !== undefined)
         await progress.remark(`${entry.position}, ${quotedKey(entry.key)}: ${remark}`);
       progress.update("read", spool.count + invalid);

@@ -135,9 +135,9 @@ test(
       ),
     ).toEqual({
       code: 0,
-      stdout: "8 keys: 1 created, 6 unchanged, 1 invalid\n",
+      stdout: "8 keys: 6 unchanged, 2 invalid\n",
       stderr: expect.stringMatching(
-        /"binary": value is binary.*\n.*"flagged": its flags are not imported\n$/,
+        /"binary": value is binary.*\n.*"flagged": its flags would be lost.*\n$/,
       ),
     });
   },

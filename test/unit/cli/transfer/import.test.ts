@@ -239,7 +239,7 @@ test.each<[string, string | Uint8Array]>([
   ["line 1 is not the header of an export", FIRST + SECOND + TRAILER],
   ["line 1 is not the header of an export", JSON.stringify({ name: "secret" }, null, 2)],
   ["line 1 names version 3 of the format", HEADER.replace('"version":1', '"version":3')],
-  ['line 1 needs "version": 1, and a "time"', HEADER.replace("Z", "")],
+  ['line 1 needs "version": 1 or 2, and a "time"', HEADER.replace("Z", "")],
   ["line 3 is not valid JSON", withThirdLine('{"key":"a","value":"secret}')],
   ["line 5 is not valid JSON", withThirdLine("\r\n\r\nsecret")],
   ["line 3 is not UTF-8", Buffer.from(withThirdLine('{"key":"größe","value":""}'), "latin1")],
@@ -326,4 +326,14 @@ test("a signal during the writes ends the import with its progress and the next 
   expect(written.stderr).toMatch(
     /^hedgerow import: stopped after [1-9]\d\d? of 2,000 keys: run the import again to continue \(canceled\)\n$/,
   );
+});
+
+test("a key with Consul's flags stops the import, unless the flags may be dropped", async () => {
+  const { run, values } = await startTransferCluster();
+  const input = consulOf([{ key: "k", flags: 42, value: base64("v") }]);
+  const refused = await run(["import"], input);
+  expect([refused.code, await values()]).toEqual([2, {}]);
+  expect(refused.stderr).toContain("--drop-flags");
+  expect((await run(["import", "--drop-flags"], input)).code).toBe(0);
+  expect(await values()).toEqual({ k: "v" });
 });

@@ -7,12 +7,14 @@ import { seeds } from "../kit/seeds.ts";
 import { StallMeter } from "../kit/stall-meter.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
+import type { Service } from "./attach-trial/pod.ts";
 import type { PrepareDriver } from "./client-trial/drivers.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { LEDGER_DRIVERS } from "./ledger-trial/drivers.ts";
 import { STATE_DRIVERS } from "./state-trial/drivers.ts";
 import { runFault } from "./worker-trial/disturbances.ts";
 import { WORKER_FAULTS, type WorkerFault } from "./worker-trial/faults.ts";
+import { pauseOwnerBehindHeldStreams } from "./worker-trial/held-streams.ts";
 import { LEASE_MS, WorkerScene } from "./worker-trial/worker-scene.ts";
 import type { Commands } from "./worker-trial/worker-service.ts";
 
@@ -73,6 +75,33 @@ POSTGRES.describe(`two services on shared nodes, with seed ${SEED}`, () => {
   }
 
   if (!LONG) return;
+  test(
+    "if an owner pauses while a proxy holds back a worker's streams, the step has its signal before the key's next step",
+    async () => {
+      const scene = await WorkerScene.start({ games: games(), ledgers: ledgers() }, new Prng(SEED));
+      for (const worker of scene.games.workers)
+        await conclusively(async () => {
+          using stalls = new StallMeter(() => scene.processes);
+          const [found] = await pauseOwnerBehindHeldStreams(scene, worker);
+          // A stalled worker prints its signal late.
+          if (found !== undefined) throw stalls.errorFor(`${found}\n${scene.report}`, LEASE_MS / 4);
+        });
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "negative control: if a cancellation is sent only once, a step behind held streams has no signal in time",
+    async () => {
+      const defect = "a cancellation is sent only once";
+      const options = { games: games(), ledgers: ledgers(), defect } as const;
+      const scene = await WorkerScene.start(options, new Prng(SEED));
+      const found = await pauseOwnerBehindHeldStreams(scene, scene.games.workers[0] as Service);
+      expect(found.join()).toMatch(/^18 no signal/);
+    },
+    TIMEOUT_MS,
+  );
+
   test(
     "negative control: the checks find a kill that poses as a worker's planned stop, and nodes that ignore versions",
     async () => {

@@ -17,7 +17,8 @@ export type ServiceEvent =
   | { readonly event: "began" | "ended"; readonly key: string }
   | { readonly event: "handled"; readonly id: string }
   /** Only from the drivers of ../state-trial. */
-  | ({ readonly event: "step" } & StepRun);
+  | ({ readonly event: "step" } & StepRun)
+  | { readonly event: "signaled"; readonly id: string; readonly at: number };
 
 /** The events of one process. */
 export interface ServiceLog {

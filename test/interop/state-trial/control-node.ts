@@ -1,5 +1,6 @@
 // The program with one defect of its steps, which TEST_DEFECT names.
 import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
+import { Outbox } from "../../../src/attach/outbox.ts";
 import { StoredKeys } from "../../../src/states/stored-keys.ts";
 
 const { prototype } = StoredKeys;
@@ -17,8 +18,9 @@ const DEFECTS = {
 } satisfies Record<string, Partial<StoredKeys>>;
 
 const SHARED_BLAME = "shared blame for a crash";
+const ONE_CANCELLATION = "a cancellation is sent only once";
 
-export type StepDefect = keyof typeof DEFECTS | typeof SHARED_BLAME;
+export type StepDefect = keyof typeof DEFECTS | typeof SHARED_BLAME | typeof ONE_CANCELLATION;
 
 const defect = process.env.TEST_DEFECT as StepDefect;
 if (defect === SHARED_BLAME)
@@ -27,5 +29,6 @@ if (defect === SHARED_BLAME)
     isolate: () => true,
     shareAfterWindows() {},
   } satisfies Partial<DecidingAttempts>);
+else if (defect === ONE_CANCELLATION) Outbox.prototype.canceledNumbers = () => [];
 else Object.assign(prototype, DEFECTS[defect]);
 await import("../../../src/main.ts");

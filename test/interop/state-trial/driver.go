@@ -28,6 +28,7 @@ type order struct {
 	ID                          *string
 	Verb, Next                  string
 	DelayMs, WaitMs, NextWaitMs int
+	AwaitsSignal                bool
 }
 
 type command struct {
@@ -49,12 +50,20 @@ func emit(event string, with fields) {
 	fmt.Printf("%s\n", must(json.Marshal(with)))
 }
 
-func obey(g *game, o order, step *hedgerow.Step) ([]byte, error) {
+func obey(ctx context.Context, g *game, o order, step *hedgerow.Step) ([]byte, error) {
 	id := fmt.Sprintf("%s#%d", os.Args[1], steps.Add(1))
 	emit("step", fields{
 		"id": id, "key": step.Key, "message": o.ID, "saw": g.Writer, "verb": o.Verb, "delayMs": o.DelayMs, "at": time.Now().UnixMilli(),
 	})
-	time.Sleep(time.Duration(o.WaitMs) * time.Millisecond)
+	var signaled <-chan struct{}
+	if o.AwaitsSignal {
+		signaled = ctx.Done()
+	}
+	select {
+	case <-time.After(time.Duration(o.WaitMs) * time.Millisecond):
+	case <-signaled:
+		emit("signaled", fields{"id": id, "at": time.Now().UnixMilli()})
+	}
 	switch o.Verb {
 	case "crash":
 		must(0, syscall.Kill(os.Getpid(), syscall.SIGKILL))
@@ -81,20 +90,20 @@ func obey(g *game, o order, step *hedgerow.Step) ([]byte, error) {
 	return []byte(id), nil
 }
 
-func onMessage(_ context.Context, g *game, data []byte, step *hedgerow.Step) ([]byte, error) {
+func onMessage(ctx context.Context, g *game, data []byte, step *hedgerow.Step) ([]byte, error) {
 	var o order
 	if err := json.Unmarshal(data, &o); err != nil {
 		return nil, err
 	}
-	return obey(g, o, step)
+	return obey(ctx, g, o, step)
 }
 
-func onAlarm(_ context.Context, g *game, step *hedgerow.Step) error {
+func onAlarm(ctx context.Context, g *game, step *hedgerow.Step) error {
 	o := order{Verb: g.Next, DelayMs: 200, WaitMs: g.WaitMs, Next: "write"}
 	if o.Verb == "throw" && step.Attempt > 1 {
 		o.Verb = "write"
 	}
-	_, err := obey(g, o, step)
+	_, err := obey(ctx, g, o, step)
 	return err
 }
 

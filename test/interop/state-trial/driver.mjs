@@ -11,7 +11,11 @@ async function obey(game, order, step) {
   const id = `${process.argv[2]}#${++steps}`;
   print("step", { id, key: step.key, message, saw: game.writer, verb, delayMs, at: Date.now() });
   if (verb === "block") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, order.waitMs);
-  else await sleep(order.waitMs);
+  else if (!order.awaitsSignal) await sleep(order.waitMs);
+  else
+    await sleep(order.waitMs, null, { signal: step.signal }).catch(() =>
+      print("signaled", { id, at: Date.now() }),
+    );
   if (verb === "crash") process.kill(process.pid, "SIGKILL");
   if (verb === "hang") await new Promise(() => {});
   if (verb !== "read") game.writer = id;

@@ -18,6 +18,11 @@ async def obey(game: Game, order: Order, step: hedgerow.Step[asyncio.Event]) -> 
     step_id = begin(game, order, step)
     if order["verb"] == "block":
         time.sleep(order["waitMs"] / 1000)  # noqa: ASYNC251
+    elif order.get("awaitsSignal"):
+        signaled = asyncio.create_task(step.lost.wait())
+        signaled.add_done_callback(lambda task: task.cancelled() or emit("signaled", id=step_id, at=now()))
+        await asyncio.wait([signaled], timeout=order["waitMs"] / 1000)  # the step's cancellation spares the task
+        signaled.cancel()
     else:
         await asyncio.sleep(order["waitMs"] / 1000)
     while order["verb"] == "hang":

@@ -14,7 +14,10 @@ import hedgerow
 
 def obey(game: Game, order: Order, step: hedgerow.Step) -> str:
     step_id = begin(game, order, step)
-    time.sleep(order["waitMs"] / 1000)
+    if not order.get("awaitsSignal"):
+        time.sleep(order["waitMs"] / 1000)
+    elif step.lost.wait(order["waitMs"] / 1000):
+        emit("signaled", id=step_id, at=now())
     if order["verb"] == "hang":
         threading.Event().wait()
     return end(step_id, game, order, step)

@@ -12,6 +12,7 @@ export interface Order {
   readonly verb: StepVerb;
   readonly delayMs?: number;
   readonly waitMs?: number;
+  readonly awaitsSignal?: true;
   readonly next?: StepVerb | Trouble;
   readonly nextWaitMs?: number;
 }

@@ -13,8 +13,8 @@ export interface BusyStep {
   readonly leader: Node;
 }
 
-/** Begins two slow steps in this worker of the games: one of an alarm, and one of a message. */
-export async function beginSlowStep({ trial }: WorkerScene, worker: Service): Promise<BusyStep> {
+/** Finds the processes for a step in this worker of the games. `newKey` returns a key of `owner` whose steps run there. */
+export async function findWay({ trial }: WorkerScene, worker: Service) {
   const leader = await trial.leader();
   const home = await trial.until(`${worker.name} has a home`, async () => {
     const statuses = await Promise.all(trial.nodes.map((node) => node.status()));
@@ -29,6 +29,13 @@ export async function beginSlowStep({ trial }: WorkerScene, worker: Service): Pr
       if (key === null) return null;
       return (await trial.untilReplied(sender, key, { verb: "read" })) === worker ? key : null;
     });
+  return { leader, home, owner, sender, newKey };
+}
+
+/** Begins two slow steps in this worker of the games: one of an alarm, and one of a message. */
+export async function beginSlowStep(scene: WorkerScene, worker: Service): Promise<BusyStep> {
+  const { trial } = scene;
+  const { leader, home, owner, sender, newKey } = await findWay(scene, worker);
   const [alarm, message] = await Promise.all([newKey(), newKey()]);
   await trial.untilReplied(sender, alarm, { verb: "set", nextWaitMs: SLOW_STEP_MS });
   let hasEnded = false;

@@ -139,6 +139,9 @@ const WORKER_LINK_FAULTS = {
   "the worker is cut off"({ worker: { link } }: HomeStory) {
     link.responses = { ...link.responses, loss: 1 };
   },
+  "the worker is cut off just before a cancellation"({ cluster, worker: { link } }: HomeStory) {
+    cluster.scheduler.after(1_500, () => (link.responses = { ...link.responses, loss: 1 }));
+  },
 };
 
 /** The minimum of `signalLeadMs` with both faults, over the phases of the renewals. */
@@ -163,6 +166,67 @@ for (const fault of Object.keys(NEXT_STEP_FAULTS) as (keyof typeof NEXT_STEP_FAU
     `if ${fault} while %s, a step gets its signal before the key's next step`,
     (linkFault) => expect(minSignalLeadMs(fault, linkFault)).toBeGreaterThan(0),
   );
+
+test.each([
+  [
+    "only the stream carries a cancellation",
+    broken.omitCancellationsInRenewals,
+    "its owner pauses",
+    "a proxy holds back all streams",
+  ],
+  [
+    "an owner releases a shard before the signals",
+    broken.releaseBeforeSignals,
+    "its key moves",
+    "the worker is cut off",
+  ],
+  [
+    "a grant outlasts the leases of its steps",
+    broken.grantBeyondStepLeases,
+    "its owner pauses",
+    "the worker is cut off just before a cancellation",
+  ],
+] as const)(
+  "control: if %s, the next step comes before the signal",
+  (_, breakRule, fault, linkFault) => {
+    using _broken = breakRule();
+    expect(minSignalLeadMs(fault, linkFault)).toBeLessThan(0);
+  },
+);
+
+/** Milliseconds until a key has moved whose handler ignores its signal. */
+function moveBesideHandlerMs(): number {
+  const story = new HomeStory({ leaseMs: 30_000 });
+  void story.begin(() => story.sleep(60_000));
+  void story.owner.core.owners.participate(false);
+  const hasMoved = () =>
+    [story.home, story.sender].some(({ core }) => core.owners.messages.owned(story.key) !== null);
+  return story.until("the key moves", 60_000, hasMoved);
+}
+
+test("if a healthy worker's handler ignores its signal, the wait for that signal delays no move", () => {
+  const tookMs = moveBesideHandlerMs();
+  using _ = broken.releaseBeforeSignals();
+  expect(tookMs).toBeLessThan(moveBesideHandlerMs() + 50);
+});
+
+test("a step whose request arrives after its owner has given it up never begins", () => {
+  const story = new HomeStory();
+  const { peers } = story.owner.core;
+  const unary = peers.unary.bind(peers);
+  let sendLate = (): Promise<unknown> => Promise.reject(new Error("no step was sent"));
+  const delay = spyOn(peers, "unary").mockImplementation((to, method, request, options) => {
+    if (method.name !== WorkerService.method.runStep.name)
+      return unary(to, method, request, options);
+    sendLate = () => unary(to, method, request, { timeoutMs: LEASE_MS });
+    return new Promise((_, reject) => options?.signal?.addEventListener("abort", reject));
+  });
+  expect(story.outcome(story.call(500)).error?.code).toBe("timeout");
+  story.pass(1.5 * LEASE_MS);
+  delay.mockRestore();
+  story.value(sendLate());
+  expect(story.handlers.seen).toEqual([]);
+});
 
 test("if a home is cut off from the owner and from the node that passes on the stream, but gets the renewals, the signal still comes first", () => {
   const isolateHome = ({ cluster, home, sender, worker }: HomeStory) => {

@@ -14,6 +14,7 @@ import { WorkerPool } from "../../../src/workers/worker-pool.ts";
 import { WorkerServer } from "../../../src/workers/worker-server.ts";
 import { WorkerSlots } from "../../../src/workers/worker-slots.ts";
 import { WorkerSteps } from "../../../src/workers/worker-steps.ts";
+import { workerTiming } from "../../../src/workers/worker-timing.ts";
 import type { Core } from "../../../src/node/core.ts";
 import type { WorkerDirectory } from "../../../src/workers/worker-directory.ts";
 
@@ -23,6 +24,32 @@ const INTERRUPTED = { end: RunStepEnd.INTERRUPTED };
 export function keepStepsOfSilentOwners(): Disposable {
   const spies = new DisposableStack();
   spies.use(spyOn(WorkerHome.prototype, "cancelStepsOf").mockReturnValue());
+  spies.use(spyOn(Worker.prototype, "maxGrantMs")).mockImplementation(function (this: Worker) {
+    return workerTiming(this.attachment.leaseMs).grantMs;
+  });
+  return spies;
+}
+
+/** Only the stream carries a cancellation. */
+export function omitCancellationsInRenewals(): Disposable {
+  const { renew } = WorkerServer.prototype;
+  return spyOn(WorkerServer.prototype, "renew").mockImplementation(function (
+    this: WorkerServer,
+    request,
+  ) {
+    return { ...renew.call(this, request), canceled: [] };
+  });
+}
+
+/** An owner releases a shard without waiting for the signals of its steps. */
+export function releaseBeforeSignals(): Disposable {
+  return spyOn(HomeCalls.prototype, "keepUntilSignaled").mockReturnValue();
+}
+
+/** A worker's grant lasts for nearly a lease, whatever the leases of its steps. */
+export function grantBeyondStepLeases(): Disposable {
+  const spies = new DisposableStack();
+  spies.use(spyOn(Worker.prototype, "isGrantWithinLease").mockReturnValue(true));
   spies.use(spyOn(Worker.prototype, "maxGrantMs")).mockImplementation(function (this: Worker) {
     return MIN_CLOCK_RATE * this.attachment.leaseMs;
   });

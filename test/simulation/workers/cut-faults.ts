@@ -69,6 +69,28 @@ function faultsOfNode(role: "owner" | "home" | "forwarder"): CutFault[] {
   });
 }
 
+/** The ways in which a worker misses a cancellation on its stream. */
+const DEAFENINGS: Readonly<Record<string, CutFault["inject"]>> = {
+  "the worker loses its responses": cutLink("responses"),
+  "a proxy holds back all streams"({ worker }) {
+    worker.link.stallStreams(FAULT_MS.long);
+    return NOTHING;
+  },
+};
+
+/** The key leaves its owner just when the worker cannot hear of that. */
+const DOUBLE_FAULTS = (["pauses", "stops", "gives up its keys"] as const).flatMap((what) =>
+  Object.entries(DEAFENINGS).map(([how, deafen]): CutFault => ({
+    name: `${how}, while the key's node ${what}`,
+    lastsMs: FAULT_MS.long,
+    hits: "owner",
+    inject(story) {
+      const ends = [deafen(story), NODE_FAULTS[what](story.cluster, story.owner)];
+      return () => ends.forEach((end) => end());
+    },
+  })),
+);
+
 function cutBetween(from: "owner" | "home", to: "owner" | "home", lastsMs: number): CutFault {
   return {
     name: `the ${from} loses its packets to the ${to} for ${lastsMs} ms`,
@@ -83,7 +105,12 @@ function cutBetween(from: "owner" | "home", to: "owner" | "home", lastsMs: numbe
 
 /** A node with two roles gets each fault once. */
 export function cutFaultsOf({ owner, home }: CutLayout): CutFault[] {
-  const faults = [...WORKER_FAULTS, ...faultsOfNode("owner"), ...faultsOfNode("forwarder")];
+  const faults = [
+    ...WORKER_FAULTS,
+    ...faultsOfNode("owner"),
+    ...faultsOfNode("forwarder"),
+    ...DOUBLE_FAULTS,
+  ];
   if (home === owner) return faults;
   const cuts = Object.values(FAULT_MS).flatMap((ms) => [
     cutBetween("owner", "home", ms),

@@ -1,6 +1,8 @@
 // The attached processes of the last release, at a node of today with --workers.
 import { describe, expect, test } from "bun:test";
-import { connect, textOf } from "../../../src/client/node.ts";
+import { join } from "node:path";
+import type { KeyStep } from "../../../src/api/key-states.ts";
+import { type AttachedCluster, connect, textOf } from "../../../src/client/node.ts";
 import { Driver } from "../../interop/client-trial/driver.ts";
 import { BRIEF_PREFIXES, PREFIX } from "../../interop/state-trial/drivers.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -56,6 +58,40 @@ describe.each([LAST_RELEASE])("$name", (release) => {
         service.signal("SIGTERM");
         expect(await service.exited(), service.report).toBe(0);
       }
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "a step's fenced put fails, since a paused worker's fence would stay valid",
+    async () => {
+      const folder = await temporaryFolder();
+      const node = await serve(folder, [
+        "--workers",
+        "--shards",
+        "7",
+        "--lease",
+        "60s",
+        ...PREFIX_FLAGS,
+      ]);
+      await release.extract(folder, "clients/node");
+      const released: typeof import("../../../src/client/node.ts") = await import(
+        join(folder, "clients/node/lib/client-node.js")
+      );
+      await using worker = await released.attach(node.url, {
+        keyStates: {
+          [PREFIX]: {
+            initial: {},
+            async onMessage(_: unknown, __: Uint8Array, step: KeyStep<AttachedCluster>) {
+              const fence = step.node.owned(step.key);
+              if (fence !== null) await step.node.put("fenced", "1", { fence });
+            },
+          },
+        },
+      });
+      const call = worker.sendToOwner(`${PREFIX}1`, "", { timeoutMs: 60_000 });
+      await expect(call).rejects.toThrow("a worker has no fence: take a lock");
+      expect(await worker.get("fenced")).toEqual([]);
     },
     TIMEOUT_MS,
   );

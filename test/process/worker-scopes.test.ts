@@ -160,7 +160,7 @@ test("a scoped worker writes with the fence of a lock and calls another scope's 
       "mail/": {
         initial: {},
         async onMessage(_: unknown, __: Uint8Array, step: KeyStep<unknown>) {
-          await mail.withLock(step.key, (fence) => mail.put("mail/sent", "1", { fence }));
+          await mail.withLock(step.key, (fence) => mail.put("mail/sent", "{}", { fence }));
           await mail.sendToOwner("shop/1", "", { signal: step.signal });
         },
       },

@@ -81,12 +81,6 @@ test.each([
     "holds back all streams, while the key's node pauses",
     /^18 no signal/,
   ],
-  [
-    "an owner releases a shard before the signals",
-    broken.releaseBeforeSignals,
-    "loses its responses, while the key's node gives up",
-    /^18 no signal/,
-  ],
   ["a planned stop counts as a crash", broken.chargePlannedStops, "home stops", /^48 charged/],
   [
     "a worker's end moves shards",

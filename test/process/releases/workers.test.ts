@@ -1,8 +1,7 @@
 // The attached processes of the last release, at a node of today with --workers.
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import type { KeyStep } from "../../../src/api/key-states.ts";
-import { type AttachedCluster, connect, textOf } from "../../../src/client/node.ts";
+import { connect, textOf } from "../../../src/client/node.ts";
 import { Driver } from "../../interop/client-trial/driver.ts";
 import { BRIEF_PREFIXES, PREFIX } from "../../interop/state-trial/drivers.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -82,9 +81,9 @@ describe.each([LAST_RELEASE])("$name", (release) => {
         keyStates: {
           [PREFIX]: {
             initial: {},
-            async onMessage(_: unknown, __: Uint8Array, step: KeyStep<AttachedCluster>) {
-              const fence = step.node.owned(step.key);
-              if (fence !== null) await step.node.put("fenced", "1", { fence });
+            async onMessage(_: unknown, __: Uint8Array, { key }: { key: string }): Promise<void> {
+              const fence = worker.owned(key);
+              if (fence !== null) await worker.put("fenced", "1", { fence });
             },
           },
         },

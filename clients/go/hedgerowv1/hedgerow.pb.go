@@ -1188,8 +1188,7 @@ type NodeCondition struct {
 	WallMicros float64 `protobuf:"fixed64,7,opt,name=wall_micros,json=wallMicros,proto3" json:"wall_micros,omitempty"`
 	// Absent on nodes of older releases.
 	Role *NodeRole `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`
-	// Reason why the node's token file is invalid, so its previous tokens stay in use. Empty if it is valid, and on nodes
-	// before 0.8.0.
+	// Reason why the node's token file is invalid. Empty if it is valid, and on nodes before 0.8.0.
 	TokenProblem string `protobuf:"bytes,9,opt,name=token_problem,json=tokenProblem,proto3" json:"token_problem,omitempty"`
 	// Number of the scopes among the node's client tokens.
 	Scopes        uint32 `protobuf:"varint,10,opt,name=scopes,proto3" json:"scopes,omitempty"`

@@ -683,8 +683,7 @@ export type NodeCondition = Message<"hedgerow.v1.NodeCondition"> & {
   role?: NodeRole | undefined;
 
   /**
-   * Reason why the node's token file is invalid, so its previous tokens stay in use. Empty if it is valid, and on nodes
-   * before 0.8.0.
+   * Reason why the node's token file is invalid. Empty if it is valid, and on nodes before 0.8.0.
    *
    * @generated from field: string token_problem = 9;
    */

@@ -876,8 +876,7 @@ class NodeCondition(Message[_NodeConditionFields]):
             optional hedgerow.v1.NodeRole role = 8;
             ```
         token_problem:
-            Reason why the node's token file is invalid, so its previous tokens stay in use. Empty if it is valid, and on nodes
-            before 0.8.0.
+            Reason why the node's token file is invalid. Empty if it is valid, and on nodes before 0.8.0.
 
             ```proto
             string token_problem = 9;

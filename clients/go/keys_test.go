@@ -51,6 +51,10 @@ func TestDeleteKeepsHistoryAndPurgeRemovesIt(t *testing.T) {
 	expect(t, maps.Collect(client.Keys(ctx, "gone/")), "map[gone/c:<nil>]")
 	expect(t, must(client.DeletePrefix(ctx, "gone/")), 1)
 	expect(t, has(ctx, client, "gone/c"), false)
+	expectError(t, errOf(client.PurgePrefix(ctx, "gone")), hedgerow.ErrInvalidArgument, "partial")
+	expectError(t, errOf(client.Purge(ctx, "gone", hedgerow.Partial())), hedgerow.ErrInvalidArgument, "no option Partial")
+	expect(t, must(client.DeletePrefix(ctx, "gone/x", hedgerow.Partial())), 0)
+	expect(t, must(client.PurgePrefix(ctx, "gone/x", hedgerow.Partial())), 0)
 	must(client.PurgePrefix(ctx, "gone/"))
 	expect(t, slices.Contains(values(client.History(ctx, "gone/c")), "v"), false)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -83,11 +84,18 @@ func DirectWrite() WriteOption {
 	return WriteOption{"DirectWrite", func(w *write) { w.direct = true }}
 }
 
+// Partial lets [Client.DeletePrefix] and [Client.PurgePrefix] take a prefix with any ending. Then "customers/7"
+// includes "customers/70".
+func Partial() WriteOption {
+	return WriteOption{"Partial", func(w *write) { w.partial = proto.Bool(true) }}
+}
+
 // write has the options of one write.
 type write struct {
 	what                               string
 	id                                 string
 	ifVersion                          *string
+	partial                            *bool
 	held                               *Held
 	ttl                                *durationpb.Duration
 	hasID, ephemeral, noAppend, direct bool
@@ -110,6 +118,8 @@ func newWrite(what string, options []WriteOption, refused ...string) (*write, er
 	switch {
 	case w.held != nil && w.held.grant != nil && errors.Is(w.held.Err(), ErrNotSupported):
 		return nil, w.held.Err() // the result of Owned in a worker
+	case w.partial != nil && what != "DeletePrefix" && what != "PurgePrefix":
+		return nil, usageError("%s has no option Partial: remove it", what)
 	case w.hasID && w.id == "":
 		return nil, usageError("%s: the ID is empty: give 1 to 128 bytes, or remove the option", what)
 	case w.ttl != nil && w.ttl.AsDuration() < time.Second:
@@ -257,13 +267,14 @@ func (c *Client) Purge(ctx context.Context, key string, options ...WriteOption) 
 }
 
 // DeletePrefix deletes all keys with a prefix, and returns their number. After an error some may be deleted: call it
-// again. It takes the options [Fence] and [DirectWrite].
+// again. The prefix must end with "/" or ":". It takes the options [Fence], [DirectWrite] and [Partial].
 func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...WriteOption) (int, error) {
 	w, err := newWrite("DeletePrefix", options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
 	if err != nil {
 		return 0, err
 	}
-	response, err := sendWrite(ctx, c, w, api.Delete, &pb.DeleteRequest{Prefix: prefix, Fence: w.fence(), DirectWrite: w.direct})
+	response, err := sendWrite(ctx, c, w, api.Delete,
+		&pb.DeleteRequest{Prefix: prefix, Partial: w.partial, Fence: w.fence(), DirectWrite: w.direct})
 	return int(response.GetCount()), err
 }
 
@@ -273,7 +284,8 @@ func (c *Client) PurgePrefix(ctx context.Context, prefix string, options ...Writ
 	if err != nil {
 		return 0, err
 	}
-	response, err := sendWrite(ctx, c, w, api.Purge, &pb.PurgeRequest{Prefix: prefix, Fence: w.fence(), DirectWrite: w.direct})
+	response, err := sendWrite(ctx, c, w, api.Purge,
+		&pb.PurgeRequest{Prefix: prefix, Partial: w.partial, Fence: w.fence(), DirectWrite: w.direct})
 	return int(response.GetCount()), err
 }
 

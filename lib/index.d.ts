@@ -1850,7 +1850,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
      */
     readonly maxConcurrentAlarms?: number | undefined;
     /**
-     * Version of the state's type, up to 999,999,999. Raise it when you rename, remove or change a field. Code of an older
+     * Version of the state's type, up to 999,999,999. Raise it when you rename or change a field. Code of an older
      * version never gets a state of this one. Above 1 it needs `migrate`, and nodes of 0.7.0 or later. Default 1.
      */
     readonly version?: number | undefined;
@@ -1868,6 +1868,12 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
      * });
      */
     readonly migrate?: ((json: Record<string, any>, from: number) => object) | undefined;
+    /**
+     * Names of the fields, at any depth, that the state's type no longer has and that a step may lose. Without a name here, a
+     * step fails if the stored state has that field and lacks one of `initial`, since that looks like a rename. A step also
+     * fails if it would lose the field by replacing the object around it.
+     */
+    readonly droppedFields?: readonly string[] | undefined;
 }
 /** Handles an alarm, at least once. After a throw nothing is stored, and the alarm is retried. */
 type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string> = (state: State, step: KeyStep<Node, AlarmName>) => unknown;
@@ -2019,8 +2025,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
  *
  * The type of the state is that of `initial`. If a field starts as null or empty, name its type, as in
- * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field: a
- * stored field that it lacks gets a warning. Give an optional field the initial value undefined.
+ * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field.
  *
  * @example
  * const Counter = actor({
@@ -2040,8 +2045,8 @@ declare function actor<State extends object, Methods extends ActorMethods<State,
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
- * the last arguments if their schemas accept undefined. A field that a schema drops gets one warning, but the call is
- * refused if it lacks a field whose name differs only by case, `_` and `-`. To find such fields, a schema may run again.
+ * the last arguments if their schemas accept undefined. The call is refused if a schema drops a field that is not null.
+ * To take unknown fields, use a schema that keeps them, such as `z.looseObject`. To find dropped fields, a schema may run again.
  *
  * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
  * to refuse the call.
@@ -2117,7 +2122,9 @@ declare const Integer: ParameterSchema<number>;
  * A step fails, with an error that names the field, if the state breaks one of these rules:
  * - It is plain JSON, without a `Map`, `Set`, `Date`, other class instance, bytes, `bigint` or `NaN`.
  * - Each top-level field of `initial` stays and keeps its kind, such as number or array. Any field may become null, and a
- *   field that starts as null takes any kind. Leave optional fields out of `initial`.
+ *   field that starts as null takes any kind. Give an optional field the initial value undefined.
+ * - It does not both lack a field of `initial` and have an unknown one, as after a rename without a new `version`.
+ * - An object that the step replaces loses no field that `initial` lacks there. See `droppedFields`.
  * - It has no stored integer that JavaScript would round. Programs in other languages must store such ids as strings.
  *
  * @example

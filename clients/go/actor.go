@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -34,6 +35,8 @@ type Actor[T any] struct {
 	Version int
 	// Converts a state that was stored with a lower Version, whenever it is loaded. Required above version 1.
 	Migrate MigrateFunc
+	// Names of the fields that T no longer has, as in [KeyState.DroppedFields].
+	DroppedFields []string
 }
 
 // ActorHandlers implements an [Actor], for [AttachConfig.Actors]:
@@ -91,7 +94,7 @@ func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*state
 		return nil, failure
 	}
 	handlers := KeyState[T]{
-		Initial: h.Initial, Version: h.Version, Migrate: h.Migrate, OnMessage: methods.dispatch,
+		Initial: h.Initial, Version: h.Version, Migrate: h.Migrate, DroppedFields: h.DroppedFields, OnMessage: methods.dispatch,
 		Alarms: h.Alarms, AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms,
 	}
 	if h.OnAlarm != nil {
@@ -129,7 +132,9 @@ func newMethodTable[T any](what string, methods Methods[T]) (methodTable[T], *Er
 // dispatch parses a message as a call, and runs the method that it names. It is the actor's KeyState.OnMessage.
 func (t methodTable[T]) dispatch(ctx context.Context, state *T, data []byte, step *Step) ([]byte, error) {
 	name, args, err := statejson.ParseCall(data)
-	if err != nil {
+	if errors.Is(err, statejson.ErrTooDeep) {
+		return nil, Reject(invalidCallCode, fmt.Sprint("an argument ", err))
+	} else if err != nil {
 		return nil, Reject(invalidCallCode, fmt.Sprintf(`the message %v: send a call such as {"method":"name","args":[]}`, err))
 	}
 	method, found := t[name]

@@ -169,7 +169,7 @@ func (h ActorHandle[T]) stateType() (*stateType[T], *Error) {
 	if failure := h.check(); failure != nil {
 		return nil, failure
 	}
-	return newStateType("Actor", h.actor.Initial, h.actor.Version, h.actor.Migrate)
+	return newStateType("Actor", h.actor.Initial, h.actor.Version, h.actor.Migrate, h.actor.DroppedFields)
 }
 
 // decode returns the state in an entry, or the initial state for a deleted entry. A panic of Migrate becomes an error,
@@ -190,7 +190,8 @@ func (h ActorHandle[T]) decode(states *stateType[T], entry Entry) (state T, err 
 		return state, failure
 	}
 	callerWarnings(h).warn(unreadFieldWarning, h.actor.Prefix, h.key, loaded.Undeclared()...)
-	for _, each := range loaded.Misreadings() {
+	misreadings, _ := loaded.Misreadings() // a read changes nothing, so a warning is enough
+	for _, each := range misreadings {
 		callerWarnings(h).warn(each.Warning, h.actor.Prefix, h.key, each.Path)
 	}
 	return *loaded.State, nil

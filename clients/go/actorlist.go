@@ -53,7 +53,7 @@ func (a Actor[T]) list(ctx context.Context, client AnyClient, yield func(ActorEn
 	if failure := a.prefixError("Actor"); failure != nil {
 		return failure
 	}
-	states, failure := newStateType("Actor", a.Initial, a.Version, a.Migrate)
+	states, failure := newStateType("Actor", a.Initial, a.Version, a.Migrate, a.DroppedFields)
 	if failure != nil {
 		return failure
 	}

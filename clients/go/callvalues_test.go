@@ -73,7 +73,7 @@ func TestNamesOfArgumentsAndResultsIgnoreCase(t *testing.T) {
 }
 
 func TestOfTwoNamesForOneFieldTheExactOrElseTheLastCounts(t *testing.T) {
-	expect(t, argumentOf[cartItem](t, `{"Sku":"tea","sku":5}`), `{"Sku":"tea"} [sku]`)
+	expect(t, resultOf[cartItem](t, `{"Sku":"tea","sku":5}`), "{tea false} [sku]")
 	expect(t, resultOf[cartItem](t, `{"SKU":"tea","sku":"rum"}`), "{rum false} [SKU]")
 	expect(t, argumentOf[cart](t, `{"Items":{"b":[]},"Items":{}}`), `{"Items":{}} []`)
 }
@@ -84,8 +84,6 @@ func TestMisspelledFieldIsRefusedInAnArgumentAndLoggedInAResult(t *testing.T) {
 		expect(t, echoOf[cart](t, sent), `has another spelling of "GiftWrap" in the field "Items.a.1.`+name+`": spell both alike, in Go with a tag`)
 		expect(t, resultOf[cart](t, sent), "{map[a:[{tea false} { false}]]} [Items.*.*."+name+" Items.*.*.Sku]")
 	}
-	// A caller may send both spellings during a rollout.
-	expect(t, argumentOf[cartItem](t, `{"gift_wrap":true,"giftWrap":true}`), `{"Sku":"","GiftWrap":true} [gift_wrap Sku]`)
 }
 
 // priced has its own encoding, and the decoding of its fields.
@@ -93,19 +91,18 @@ type priced struct{ Cents int }
 
 func (p priced) MarshalJSON() ([]byte, error) { return fmt.Append(nil, p.Cents), nil }
 
-func TestEachUnknownFieldGetsOneWarning(t *testing.T) {
+func TestEachUnknownFieldOfAResultGetsOneWarning(t *testing.T) {
 	const sent = `{"Items":{"a":[{"color":1},{"color":2,"size":{"x":1}}]},"note":null}`
 	const fields = " [Items.*.*.color Items.*.*.Sku Items.*.*.size note]"
-	expect(t, argumentOf[cart](t, sent), inCart(`{"Sku":""},{"Sku":""}`)+fields)
 	expect(t, resultOf[*cart](t, sent), "&{map[a:[{ false} { false}]]}"+fields)
-	expect(t, argumentOf[priced](t, `{"amount":5}`), "0 [amount Cents]")
+	expect(t, resultOf[priced](t, `{"amount":5}`), "{0} [amount Cents]")
 
 	logged := recordDefaultLog(t)
-	echoOf[cartItem](t, `{"color":1}`)
+	echoOf[cartItem](t, `{"Sku":"","color":null}`)
 	expect(t, logged.count(`key=tallies/offline method=echo value="argument 1" field=color`), 1)
 }
 
-func TestMissingFieldGetsOneWarningUnlessItIsOptional(t *testing.T) {
+func TestMissingFieldRefusesAnArgumentAndIsLoggedInAResultUnlessItIsOptional(t *testing.T) {
 	type money struct {
 		Cents    int
 		Currency string    `json:",omitempty"`
@@ -114,19 +111,20 @@ func TestMissingFieldGetsOneWarningUnlessItIsOptional(t *testing.T) {
 		Note     any
 	}
 	const sent = `[{"cents":1},{"Currency":"EUR"},{}]`
-	for _, got := range []string{argumentOf[[]money](t, sent), resultOf[[]money](t, sent)} {
-		expect(t, got[strings.LastIndex(got, "["):], "[*.Cents]")
-	}
+	expectStart(t, echoOf[[]money](t, sent), `has no value in the field "1.Cents": send it, or make it optional`)
+	expect(t, echoOf[money](t, `{"cents":1}`), `{"Cents":1,"Tax":null,"Note":null}`)
+	got := resultOf[[]money](t, sent)
+	expect(t, got[strings.LastIndex(got, "["):], "[*.Cents]")
 }
 
 func TestValueThatDoesNotFitIsRefusedWithItsPath(t *testing.T) {
 	type part struct {
-		Point  [2]float64
-		Small  int8
-		At     time.Time
-		Host   netip.Addr
-		Seats  map[int]bool
-		Quoted float64 `json:",string"`
+		Point  [2]float64   `json:",omitzero"`
+		Small  int8         `json:",omitzero"`
+		At     time.Time    `json:",omitzero"`
+		Host   netip.Addr   `json:",omitzero"`
+		Seats  map[int]bool `json:",omitzero"`
+		Quoted float64      `json:",string,omitzero"`
 	}
 	for member, want := range map[string]string{
 		`"Point":[1]`:                    `has fewer than 2 elements in the field "0.Point"`,
@@ -170,16 +168,15 @@ func TestHalfOfASurrogatePairIsRefusedInAnArgumentAndLoggedInAResult(t *testing.
 	expect(t, argumentOf[string](t, `"\ud83d\ude00\\ud83d"`), `"😀\\ud83d" []`)
 }
 
-func TestSenderOfATimeThatLosesItsZoneGetsOneWarning(t *testing.T) {
+func TestArgumentOrResultWithATimeThatWouldLoseItsZoneIsRefused(t *testing.T) {
 	type booking struct{ At []time.Time }
-	logged, method := recordDefaultLog(t), hedgerow.Method1[tally, booking, booking](newName())
+	method := hedgerow.Method1[tally, booking, booking](newName())
 	actor := offlineTally(t, method.Handle(func(_ *tally, _ context.Context, _ *hedgerow.Step, b booking) (booking, error) {
 		return booking{[]time.Time{b.At[0].In(berlin)}}, nil
 	}))
-	for range 2 {
-		must(method.Call(t.Context(), actor, booking{[]time.Time{noon.In(berlin)}}))
-	}
-	expect(t, []int{logged.count("loses its zone"), logged.count(`value="argument 1" field=At.*`), logged.count("value=result field=At.*")}, "[2 1 1]")
+	const problem = `a time that would lose its zone in the field "At.*"`
+	expectError(t, errOf(method.Call(t.Context(), actor, booking{[]time.Time{noon.In(berlin)}})), hedgerow.ErrInvalidArgument, problem)
+	expectError(t, errOf(method.Call(t.Context(), actor, booking{[]time.Time{noon}})), hedgerow.ErrHandlerFailed, problem)
 }
 
 func TestMethodGainsAPointerAsItsLastParameterInARollout(t *testing.T) {

@@ -15,9 +15,7 @@ import (
 const maxWarnedFields = 100
 
 const (
-	lostFieldWarning    = "a step has dropped a stored field that the state's type lacks: add the field to the type"
-	roundedFieldWarning = "a step has changed a list, and a stored null or long number in it is now as the state's type holds it: use a pointer, or a wider type"
-	unknownFieldWarning = "a stored state has a field that its type lacks: if you have renamed or removed it, declare Version and Migrate"
+	unknownFieldWarning = "a stored state has a field that its type lacks: add it to the type, or to DroppedFields if you have removed it"
 	unreadFieldWarning  = "a read or watch has skipped a stored field that the state's type lacks: add the field to the type, with exactly this name"
 
 	absentArgumentWarning  = "a call lacks an argument, so the method gets nil: update the caller"
@@ -92,10 +90,6 @@ func (w *warnedFields) isFirst(topic warningTopic, field string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.fields[topic]) == maxWarnedFields || slices.Contains(w.fields[topic], field) {
-		return false
-	}
-	if topic.warning == unknownFieldWarning && slices.Contains(w.fields[warningTopic{lostFieldWarning, topic.subject}], field) {
-		// The field has had the warning that it was dropped, which includes that the type lacks it.
 		return false
 	}
 	if w.fields == nil {

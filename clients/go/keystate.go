@@ -37,17 +37,18 @@ type AnyKeyState interface {
 //
 // T is a struct or a map, which encoding/json converts to an object of at most 64 KiB. Each step decodes it afresh.
 //
-//   - Stored fields that T lacks are kept, and logged once. But they are lost in an object that the step moves to
-//     another field, and in an element of a list that the step changes. That loss is logged.
-//   - A time.Time keeps its instant and offset, but not a zone such as Europe/Berlin. That loss is logged too, as
-//     are a pointer to nil, which comes back nil, and two keys of a map that have the same JSON.
+//   - Stored fields that T lacks are kept, and logged once. A changed element of a list keeps them if it has a field
+//     "id", or if its place and its texts stay. A step that might lose such a field by accident fails.
+//   - A step fails if the stored state both lacks a field of T and has one that T lacks, as after a rename without a
+//     new Version. A field that JSON omits, as with "omitempty", does not count.
 //   - Two pointers to one value come back as two copies.
 //   - Names must match exactly, unlike in encoding/json. So if a new tag changes the case of a field's name, the field
-//     no longer gets the value that is stored under the old name.
+//     counts as renamed.
 //   - In a value of the type any, a number is a float64. An integer from 2^53 on is a json.Number, and stays exact.
 //   - A step fails if the stored state does not fit T, or if the new state would not come back as it is: with NaN, a
 //     string that is not UTF-8, a value in an unexported field, a value in another field of a struct that embeds
-//     time.Time, or a struct or []byte in a field of the type any.
+//     time.Time, or a struct or []byte in a field of the type any. The same holds for a time in a zone such as
+//     Europe/Berlin, of which JSON keeps only the offset, a pointer to nil, and two keys of a map with the same JSON.
 //   - A field with the tag `json:"-"` is not stored, and is zero when a step begins.
 type KeyState[T any] struct {
 	// The state with which a key begins if it has no stored state. If T is a struct, a top-level field that a stored
@@ -75,6 +76,9 @@ type KeyState[T any] struct {
 	Version int
 	// Converts the states of earlier versions. Required above version 1.
 	Migrate MigrateFunc
+	// JSON names of the fields, at any depth, that T no longer has and that a step may lose. Such a stored field does not
+	// count as the sign of a rename.
+	DroppedFields []string
 }
 
 // stateHandler is a validated KeyState without its type parameter: the settings that the node gets, and the function
@@ -111,7 +115,7 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 	case k.MaxConcurrentAlarms < 0 || k.MaxConcurrentAlarms > maxConcurrentAlarms:
 		return nil, usageError("%s.MaxConcurrentAlarms is %d: give 1 to %d", what, k.MaxConcurrentAlarms, maxConcurrentAlarms)
 	}
-	states, failure := newStateType(what, k.Initial, k.Version, k.Migrate)
+	states, failure := newStateType(what, k.Initial, k.Version, k.Migrate, k.DroppedFields)
 	if failure != nil {
 		return nil, failure
 	}
@@ -120,7 +124,6 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 		return nil, failure
 	}
 	warnings := fieldWarnings{logger, &warnedFields{}}
-	warnings.warnOfAlterations(what+".Initial", states.codec.Alterations(&k.Initial))
 	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, alarms: alarms, logger: logger, warnings: warnings}
 	return &stateHandler{
 		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),

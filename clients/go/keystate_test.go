@@ -46,7 +46,7 @@ func TestOfflineKeyPlaysAGame(t *testing.T) {
 func TestOfflineKeyStartsWithAGivenState(t *testing.T) {
 	key := hedgerowtest.NewOfflineKey(t, games, hedgerowtest.State(Game{Player: "o"}))
 	expect(t, errOf(key.Send([]byte("o"))), nil)
-	key = hedgerowtest.NewOfflineKey(t, games, hedgerowtest.State(json.RawMessage(`{"round": 2}`)))
+	key = hedgerowtest.NewOfflineKey(t, games, hedgerowtest.State(json.RawMessage(`{"player": "x", "round": 2}`)))
 	must(key.Send([]byte("x")))
 	expect(t, string(key.JSON()), `{"player":"o","round":2}`)
 	key = hedgerowtest.NewOfflineKey(t, games, hedgerowtest.Key("games/7"), hedgerowtest.State(json.RawMessage("[]")))

@@ -73,7 +73,6 @@ func newMethodHandler[T, R any](name string, isNil bool, invoke func(*T, context
 		if err != nil {
 			return "", fmt.Errorf("the result of %q %v", name, err)
 		}
-		step.warnings.warnOfCall(callPart{key: step.Key, method: name}, result.Alterations(value)...)
 		return reply, nil
 	}
 	return h
@@ -119,42 +118,27 @@ func decodeArgument[A any](d *callDecoder, i int, converter *statejson.Value[A])
 	return value
 }
 
-// argument is an argument that the caller has encoded: its JSON and the values in it that JSON changes slightly, or the
-// error of the encoding.
+// argument is an argument that the caller has encoded: its JSON, or the error of the encoding.
 type argument struct {
-	text        string
-	alterations []statejson.Alteration
-	err         error
+	text string
+	err  error
 }
 
 func encodeArgument[A any](value A) argument {
-	converter := statejson.ValueOf[A]()
-	text, err := converter.Encode(value)
-	if err != nil {
-		return argument{err: err}
-	}
-	return argument{text: text, alterations: converter.Alterations(value)}
-}
-
-// warnCaller logs, in the calling process, the values that JSON has changed slightly in one argument. argument counts
-// from 1, and 0 means the result.
-func warnCaller[T any](actor Callee[T], method string, argument int, alterations []statejson.Alteration) {
-	if len(alterations) > 0 {
-		callerWarnings(actor).warnOfCall(callPart{actor.Key(), method, argument, reflect.TypeFor[T]().String()}, alterations...)
-	}
+	text, err := statejson.ValueOf[A]().Encode(value)
+	return argument{text, err}
 }
 
 // noResult is the result type for the methods that return nothing, Action0 to Action4. Its JSON is null.
 type noResult = *struct{}
 
 // encodeCall returns the message of a call.
-func encodeCall[T any](actor Callee[T], method string, args []argument) ([]byte, error) {
+func encodeCall(method string, args []argument) ([]byte, error) {
 	texts := make([]string, len(args))
 	for i, each := range args {
 		if texts[i] = each.text; each.err != nil {
 			return nil, usageError("argument %d of %q %v", i+1, method, each.err)
 		}
-		warnCaller(actor, method, i+1, each.alterations)
 	}
 	return statejson.EncodeCall(method, texts), nil
 }
@@ -164,7 +148,7 @@ func callAction[T any](ctx context.Context, actor Callee[T], method string, args
 	if actor == nil {
 		return nil, usageError("the actor of the call of %q is nil: give the result of Actor.At", method)
 	}
-	message, err := encodeCall(actor, method, args)
+	message, err := encodeCall(method, args)
 	if err != nil {
 		return nil, err
 	}
@@ -205,6 +189,8 @@ func callMethod[R, T any](ctx context.Context, actor Callee[T], method string, a
 	if misfit != nil {
 		return result, newError(ErrOutcomeUnknown, nil, problem, actor.Key(), method, misfit.Problem)
 	}
-	warnCaller(actor, method, 0, alterations)
+	if len(alterations) > 0 {
+		callerWarnings(actor).warnOfCall(callPart{actor.Key(), method, 0, reflect.TypeFor[T]().String()}, alterations...)
+	}
 	return result, nil
 }

@@ -38,8 +38,10 @@ func (m Method0[T, R]) Handle(f func(*T, context.Context, *Step) (R, error)) Met
 //
 // Arguments and results convert to and from JSON like the state of a [KeyState], with these differences at any depth:
 //
-//   - Names ignore case, as in encoding/json. A field that the type lacks is dropped, and logged once. But an argument is
-//     refused if it has gift_wrap in place of GiftWrap, or another name that is right except for case, "_" and "-".
+//   - Names ignore case, as in encoding/json.
+//   - An argument is refused if it has a field that its struct lacks, unless that field is null or the struct has the
+//     method IgnoreUnknownFields(), which is never called. It is also refused if it lacks a field that is not a pointer,
+//     of the type any, "omitempty" or "omitzero". In a result, both are logged once.
 //   - null is refused for a type that cannot be nil, and a JSON list is refused for a Go array of another length.
 //   - A number that loses digits, as in a float32, is logged once.
 //   - A type with its own UnmarshalJSON gets its JSON as it is.

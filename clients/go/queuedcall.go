@@ -46,7 +46,7 @@ func newQueuedCall[T any](actor Actor[T], id, method string, args ...argument) (
 		return QueuedCall{}, usageError("an actor's id is empty: give QueuedCall at least one character")
 	}
 	handle := actor.At(nil, id)
-	message, err := encodeCall(handle, method, args)
+	message, err := encodeCall(method, args)
 	if err != nil {
 		return QueuedCall{}, err
 	}

@@ -80,7 +80,7 @@ func TestStepStoresAMigrationThatWouldDifferNextTime(t *testing.T) {
 	expect(t, []string{seen[1], string(key.JSON())}, []string{seen[0], fmt.Sprintf(`{"__hedgerow_version":2,"ID":%q}`, seen[0])})
 }
 
-func TestChangedListKeepsTheTextOfItsValuesOrWarns(t *testing.T) {
+func TestChangedListKeepsTheTextOfItsValuesOrFails(t *testing.T) {
 	type reading struct {
 		Count, Seen int
 		Level       float32
@@ -91,7 +91,5 @@ func TestChangedListKeepsTheTextOfItsValuesOrWarns(t *testing.T) {
 	}
 	const stored = `{"Levels":[null,0.123456789012],"Readings":[{"Count":null,"Seen":0,"Level":0.123456789012}]}`
 	expect(t, afterStep(state{}, stored, func(s *state) { s.Levels = append(s.Levels, 1) }), strings.Replace(stored, "],", ",1],", 1))
-	const misread = "[Levels.* Readings.*.Count Readings.*.Level" // each step sees these as other values
-	expect(t, warnedFields(logOfTwoSteps(t, stepping(func(s *state) { s.Levels = append(s.Levels, 1) }), stored)), misread+"]")
-	expect(t, warnedFields(logOfTwoSteps(t, stepping(func(s *state) { s.Readings[0].Seen++ }), stored)), misread+" Readings.*.Count Readings.*.Level]")
+	expectStart(t, afterStep(state{}, stored, func(s *state) { s.Readings[0].Seen++ }), `not stored: has another value than the stored null or long number in the field "Readings.*.Count"`)
 }

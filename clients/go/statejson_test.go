@@ -20,7 +20,7 @@ import (
 	"hedgerow/internal/statejson"
 )
 
-// afterStep returns the JSON that a step stores and the fields that it loses, "unchanged", or its error. An empty stored
+// afterStep returns the JSON that a step stores, "unchanged", or its error. An empty stored
 // text is the initial state.
 func afterStep[T any](initial T, stored string, step func(*T)) string {
 	codec, err := statejson.New(initial)
@@ -38,12 +38,10 @@ func afterStep[T any](initial T, stored string, step func(*T)) string {
 	switch change, err := loaded.Change(); {
 	case err != nil:
 		return "not stored: " + err.Error()
-	case change == nil:
+	case change == "":
 		return "unchanged"
-	case len(change.Lost) > 0:
-		return fmt.Sprint(change.Text, " loses ", change.Lost)
 	default:
-		return change.Text
+		return change
 	}
 }
 
@@ -104,12 +102,12 @@ func TestUnknownFieldsAreKeptInMapsPointersAndZeroedStructs(t *testing.T) {
 	expect(t, afterStep(state{}, `{"part":{"x":4}}`, func(s *state) { s.Part.N = 1 }), `{"byName":null,"pointer":null,"part":{"n":1,"x":4}}`)
 }
 
-func TestElementOfAListKeepsUnknownFieldsUnlessItChanges(t *testing.T) {
+func TestElementOfAListKeepsUnknownFieldsOrFailsTheStep(t *testing.T) {
 	type element struct{ N int }
 	type state struct{ Lists map[string][]element }
 	of := func(elements string) string { return `{"Lists":{"secret":[` + elements + `]}}` }
 	const one, two, again = `{"N":1,"x":"a"}`, `{"N":2,"x":"b"}`, `{"N":1,"x":"c"}`
-	const loss = " loses [Lists.*.*.x]"
+	const loss = `not stored: has no place for the stored value in the field "Lists.*.*.x"`
 	for _, each := range []struct {
 		list []element
 		want string
@@ -118,17 +116,18 @@ func TestElementOfAListKeepsUnknownFieldsUnlessItChanges(t *testing.T) {
 		{[]element{{2}, {1}, {1}}, of(two + "," + one + "," + again)},
 		{[]element{{1}, {1}}, of(one + "," + again)},
 		{[]element{}, of("")},
-		{[]element{{5}, {2}, {1}}, of(`{"N":5},`+two+","+again) + loss},
+		{[]element{{5}, {2}, {1}}, loss},
 		{[]element{{1}, {2}, {1}, {1}}, of(one + "," + two + "," + again + `,{"N":1}`)},
 		// Either of two equal elements may have stayed, and any of three may be new.
-		{[]element{{1}}, of(`{"N":1}`) + loss},
-		{[]element{{1}, {1}, {2}, {1}}, of(`{"N":1},{"N":1},`+two+`,{"N":1}`) + loss},
+		{[]element{{1}}, loss},
+		{[]element{{1}, {1}, {2}, {1}}, loss},
 	} {
-		expect(t, afterStep(state{}, of(one+","+two+","+again), func(s *state) { s.Lists["secret"] = each.list }), each.want)
+		got, _, _ := strings.Cut(afterStep(state{}, of(one+","+two+","+again), func(s *state) { s.Lists["secret"] = each.list }), ": give")
+		expect(t, got, each.want)
 	}
 	const middle = `{"N":1,"x":"b"}`
 	changeEnds := func(s *state) { s.Lists["secret"][0].N, s.Lists["secret"][2].N = 5, 5 }
-	expect(t, afterStep(state{}, of(one+","+middle+","+again), changeEnds), of(`{"N":5},`+middle+`,{"N":5}`)+loss)
+	expectStart(t, afterStep(state{}, of(one+","+middle+","+again), changeEnds), loss)
 }
 
 func TestNameInAnotherCaseIsNeitherReadNorLost(t *testing.T) {
@@ -241,10 +240,10 @@ func TestStateThatWouldNotComeBackFailsAndNamesItsField(t *testing.T) {
 		Link   *link
 	}
 	for want, step := range map[string]func(*plain){
-		`has +Inf in the field "Ratios.1"`:                         func(s *plain) { s.Ratios = []float32{0, float32(math.Inf(1))} },
-		`has a string that is not UTF-8 in the field "Names.a.0":`: func(s *plain) { s.Names = map[string][]string{"a": {"secret\xff"}} },
-		`has a string that is not UTF-8 in the field "Names":`:     func(s *plain) { s.Names = map[string][]string{"secret\xff": nil} },
-		`has a cycle, or more than 1000 levels, in the field "Lin`: func(s *plain) { s.Link = &link{}; s.Link.Next = s.Link },
+		`has +Inf in the field "Ratios.1"`:                                     func(s *plain) { s.Ratios = []float32{0, float32(math.Inf(1))} },
+		`has a string that is not UTF-8 in the field "Names.a.0":`:             func(s *plain) { s.Names = map[string][]string{"a": {"secret\xff"}} },
+		`has a string that is not UTF-8 in the field "Names":`:                 func(s *plain) { s.Names = map[string][]string{"secret\xff": nil} },
+		`has a cycle, or more than the limit of 100 levels, in the field "Lin`: func(s *plain) { s.Link = &link{}; s.Link.Next = s.Link },
 	} {
 		expectStart(t, afterStep(plain{}, "", step), "not stored: "+want)
 	}
@@ -276,8 +275,8 @@ func TestStateTooDeepToLoadIsNotStored(t *testing.T) {
 		return n
 	}
 	deepen := func(s *state) { s.Nest = nested(10_000) }
-	expectStart(t, afterStep(state{}, "", deepen), `not stored: has a cycle, or more than 1000 levels, in the field "Nest`)
-	widen := func(s *state) { s.Nest = slices.Repeat(nest{nested(2_000)}, 6) }
+	expectStart(t, afterStep(state{}, "", deepen), "not stored: is nested too deeply")
+	widen := func(s *state) { s.Nest = slices.Repeat(nest{nested(90)}, 6) }
 	expectStart(t, afterStep(state{}, "", widen), `{"Nest":[[[`)
 }
 
@@ -380,7 +379,7 @@ func (r *renamed) UnmarshalJSON(text []byte) error {
 func TestTypeWithItsOwnConversionKeepsOnlyFieldsThatItDoesNotRead(t *testing.T) {
 	add := func(r *renamed) { r.count++ }
 	expect(t, afterStep(renamed{3}, `{"later":1}`, add), `{"count":4,"later":1}`)
-	expect(t, afterStep(renamed{3}, `{"old":7}`, add), `{"count":8} loses [old]`)
+	expect(t, afterStep(renamed{3}, `{"old":7,"later":1}`, add), `{"count":8,"later":1}`)
 	expect(t, afterStep(renamed{3}, "", func(r *renamed) { r.count = 0 }), `{"count":null}`)
 	expect(t, afterStep(renamed{3}, `{"count":null}`, add), `{"count":1}`)
 	expectStart(t, afterStep(renamed{}, "", func(r *renamed) { r.count-- }), "not stored: does not fit its type (the count is negative)")
@@ -442,7 +441,7 @@ func (n *tree) change(random *rand.Rand, mayRemove bool) {
 }
 
 func TestRandomChangesAreStoredExactlyAndKeepUnknownFields(t *testing.T) {
-	codec := must(statejson.New(tree{}))
+	codec, refused := must(statejson.New(tree{})), 0
 	for seed := range uint64(500) {
 		random, mayRemove, first := rand.New(rand.NewPCG(seed, 0)), seed%2 == 0, tree{}
 		for range 30 {
@@ -454,15 +453,20 @@ func TestRandomChangesAreStoredExactlyAndKeepUnknownFields(t *testing.T) {
 		for range 5 {
 			loaded.State.change(random, mayRemove)
 		}
-		change := cmp.Or(must(loaded.Change()), &statejson.Change{Text: stored})
+		change, err := loaded.Change()
+		if err != nil && mayRemove && strings.Contains(err.Error(), "no place for the stored value") {
+			refused++
+			continue
+		}
+		change = cmp.Or(must(change, err), stored)
 		var got tree
-		expect(t, json.Unmarshal([]byte(change.Text), &got), nil)
+		expect(t, json.Unmarshal([]byte(change), &got), nil)
 		expect(t, string(must(json.Marshal(got))), string(must(json.Marshal(loaded.State))))
-		expect(t, slices.Contains(change.Lost, "x"), false) // the whole merge was given up
 		if !mayRemove {
-			expect(t, []any{strings.Count(change.Text, `"x"`), change.Lost}, []any{strings.Count(stored, `"x"`), "[]"})
+			expect(t, strings.Count(change, `"x"`), strings.Count(stored, `"x"`))
 		}
 	}
+	expect(t, refused < 125, true) // of 250 that remove and add at random
 }
 
 type benchmarkMove struct {

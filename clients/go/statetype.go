@@ -39,7 +39,7 @@ type stateType[T any] struct {
 
 // newStateType validates the Initial, Version and Migrate of a KeyState or Actor. The parameter what names that
 // KeyState or Actor in errors.
-func newStateType[T any](what string, initial T, version int, migrate MigrateFunc) (*stateType[T], *Error) {
+func newStateType[T any](what string, initial T, version int, migrate MigrateFunc, dropped []string) (*stateType[T], *Error) {
 	switch {
 	case version < 0 || version > maxStateVersion:
 		return nil, usageError("%s.Version is %d: give 1 to %d", what, version, maxStateVersion)
@@ -50,7 +50,7 @@ func newStateType[T any](what string, initial T, version int, migrate MigrateFun
 	}
 	s := &stateType[T]{versions: statejson.Versions{Current: version, Migrate: migrate}}
 	var err error
-	if s.codec, err = statejson.New(initial); err == nil {
+	if s.codec, err = statejson.New(initial, dropped...); err == nil {
 		s.initial = s.versions.Stamp(s.codec.Initial())
 		err = checkStateSize(s.initial)
 	}

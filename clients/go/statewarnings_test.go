@@ -1,8 +1,9 @@
-// Warnings of a state that the next step will not see as this step has left it.
+// Errors and warnings for a state that the next step will not see as this step has left it.
 
 package hedgerow_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -46,7 +47,7 @@ func logOfTwoSteps[T any](t *testing.T, handlers hedgerow.KeyState[T], stored st
 	return logged
 }
 
-func TestTimeThatLosesItsZoneGetsOneWarning(t *testing.T) {
+func TestTimeThatWouldLoseItsZoneFailsTheStep(t *testing.T) {
 	type Embedded struct{ time.Time }
 	type state struct {
 		At       time.Time
@@ -69,39 +70,34 @@ func TestTimeThatLosesItsZoneGetsOneWarning(t *testing.T) {
 		{"ByTime.*", "", func(s *state) { s.ByTime = map[time.Time]int{summer: 1} }},
 		{"Embedded", "", func(s *state) { s.Embedded.Time = summer }},
 	} {
-		logged := logOfTwoSteps(t, stepping(each.change), each.stored)
-		expect(t, []int{logged.count("loses its zone"), logged.count("field=" + each.field + "\n"), logged.count("secret")}, "[1 1 0]")
+		expectPart(t, storedAfter(t, stepping(each.change), cmp.Or(each.stored, "{}")), `would lose its zone in the field "`+each.field+`"`)
 	}
-	inInitial := stepping(func(*state) {})
-	inInitial.Initial.At = summer
-	expect(t, logOfTwoSteps(t, inInitial, "").count("loses its zone"), 1)
+	expectStart(t, afterStep(state{At: summer}, "", nil), "refused: has a time that would lose its zone")
 
 	for _, kept := range []time.Time{summer.UTC(), time.Now(), summer.In(time.FixedZone("CEST", 7200)), {}} {
 		expect(t, logOfTwoSteps(t, stepping(func(s *state) { s.At = kept }), "").count("\n"), 0)
 	}
 }
 
-func TestLostPointerOrEntryGetsOneWarning(t *testing.T) {
+func TestLostPointerOrEntryFailsTheStep(t *testing.T) {
 	type state struct {
 		Seats  *[]int
 		ByTime map[time.Time]int
 	}
-	logged := logOfTwoSteps(t, stepping(func(s *state) {
-		s.Seats, s.ByTime = new([]int), map[time.Time]int{noon: 1, noon.In(time.FixedZone("", 0)): 2}
-	}), "")
-	expect(t, []int{logged.count("\n"), logged.count("pointer to nil"), logged.count("two keys of a map")}, "[2 1 1]")
-	logged = logOfTwoSteps(t, stepping(func(s *state) { s.Seats, s.ByTime = &[]int{}, map[time.Time]int{noon: 1, {}: 2} }), "")
+	expectPart(t, storedAfter(t, stepping(func(s *state) { s.Seats = new([]int) }), "{}"), "a pointer to nil")
+	collide := func(s *state) { s.ByTime = map[time.Time]int{noon: 1, noon.In(time.FixedZone("", 0)): 2} }
+	expectPart(t, storedAfter(t, stepping(collide), "{}"), "two keys of the same JSON")
+	logged := logOfTwoSteps(t, stepping(func(s *state) { s.Seats, s.ByTime = &[]int{}, map[time.Time]int{noon: 1, {}: 2} }), "")
 	expect(t, logged.count("\n"), 0)
 }
 
-func TestOmittedPointerToAZeroTimeGetsOneWarning(t *testing.T) {
+func TestOmittedPointerToAZeroTimeFailsTheStep(t *testing.T) {
 	type state struct {
 		Closed *time.Time `json:",omitzero"`
 		Count  int
 	}
-	for at, warnings := range map[time.Time]int{{}: 1, noon: 0} {
-		logged := logOfTwoSteps(t, stepping(func(s *state) { s.Closed, s.Count = &at, s.Count+1 }), "")
-		expect(t, []int{logged.count("\n"), logged.count("field=Closed")}, fmt.Sprint([]int{warnings, warnings}))
+	for at, want := range map[time.Time]string{{}: `would make nil, in the field "Closed"`, noon: `"Count":1}`} {
+		expectPart(t, storedAfter(t, stepping(func(s *state) { s.Closed, s.Count = &at, s.Count+1 }), "{}"), want)
 	}
 }
 
@@ -112,17 +108,17 @@ func TestUnknownFieldGetsOneWarningInEachVersion(t *testing.T) {
 		Loose   map[string]any
 		Own     renamed
 	}
-	const fields = `"revenue":500,"Holds":{"secret":{"by":"secret"},"b":{"by":1}},"Loose":{"a":{"b":1}},"Own":{"old":1}}`
+	const fields = `"Takings":0,"revenue":500,"Holds":{"secret":{"Seat":1,"by":"secret"},"b":{"Seat":2,"by":1}},"Loose":{"a":{"b":1}},"Own":{"old":1}}`
 	handlers := stepping(func(*state) {})
 	logged := logOfTwoSteps(t, handlers, `{"__hedgerow_version":1,`+fields)
-	expect(t, []int{logged.count("\n"), logged.count("Version and Migrate"), logged.count("field=revenue"), logged.count("field=Holds.*.by")}, "[2 2 1 1]")
+	expect(t, []int{logged.count("\n"), logged.count("DroppedFields"), logged.count("field=revenue"), logged.count("field=Holds.*.by")}, "[2 2 1 1]")
 	expect(t, logged.count("secret"), 0)
 
 	handlers.Version, handlers.Migrate = 2, shows.Migrate
-	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("Version and Migrate"), 2)
+	expect(t, logOfTwoSteps(t, handlers, `{"__hedgerow_version":2,`+fields).count("DroppedFields"), 2)
 }
 
-func TestStoredValueThatTheTypeMisreadsGetsOneWarning(t *testing.T) {
+func TestStoredValueThatTheTypeMisreadsFailsTheStepUnlessItOnlyLacksPrecision(t *testing.T) {
 	type state struct {
 		Count  int
 		Pair   [2]int
@@ -130,10 +126,10 @@ func TestStoredValueThatTheTypeMisreadsGetsOneWarning(t *testing.T) {
 		Names  []string
 		ByID   map[int]int
 	}
-	for stored, field := range map[string]string{
-		`{"Count":null}`: "Count", `{"Pair":[1]}`: "Pair", `{"Weight":16777217.5}`: "Weight",
-		`{"Names":["\ud83d"]}`: "Names.*", `{"ByID":{"7":1,"07":2}}`: "ByID",
-	} {
+	for stored, field := range map[string]string{`{"Count":null}`: "Count", `{"Pair":[1]}`: "Pair", `{"ByID":{"7":1,"07":2}}`: "ByID"} {
+		expectPart(t, storedAfter(t, stepping(func(*state) {}), stored), `in the field "`+field+`": correct the type`)
+	}
+	for stored, field := range map[string]string{`{"Weight":16777217.5}`: "Weight", `{"Names":["\ud83d"]}`: "Names.*"} {
 		logged := logOfTwoSteps(t, stepping(func(*state) {}), stored)
 		expect(t, []int{logged.count("\n"), logged.count("reads as another"), logged.count("field=" + field)}, "[1 1 1]")
 	}
@@ -162,7 +158,7 @@ func TestWarningsOfOnePrefixAreBounded(t *testing.T) {
 	expect(t, logOfTwoSteps(t, stepping(func(*struct{}) {}), string(must(json.Marshal(fields)))).count("\n"), 100)
 }
 
-func TestMovedObjectThatLosesAFieldGetsAWarning(t *testing.T) {
+func TestMovedObjectKeepsItsUnknownFieldOrFailsTheStep(t *testing.T) {
 	type hold struct{ Seat int }
 	type state struct {
 		Held, Sold   map[string]hold
@@ -171,19 +167,18 @@ func TestMovedObjectThatLosesAFieldGetsAWarning(t *testing.T) {
 	}
 	const stored = `{"Held":{"a":{"Seat":1,"x":1}},"Sold":{},"Queue":[{"Seat":2,"x":1}],"Done":null,"Leader":{"Seat":3,"x":1},"Last":{"Seat":4}}`
 	for _, each := range []struct {
-		lost   string
+		want   string
 		change func(*state)
 	}{
-		{"Held.*.x", func(s *state) { s.Sold["a"] = hold{9}; delete(s.Held, "a") }},
-		{"Held.*.x", func(s *state) { s.Held = map[string]hold{"b": {1}} }},
-		{"Queue.*.x", func(s *state) { s.Queue, s.Done = []hold{}, []hold{{2}} }},
-		{"Queue.*.x", func(s *state) { s.Queue, s.Sold["a"] = nil, hold{2} }},
-		{"Leader.x", func(s *state) { s.Leader, s.Last = nil, &hold{3} }},
-		// A removal is no loss.
-		{"", func(s *state) { s.Held, s.Queue, s.Leader, s.Last.Seat = nil, []hold{}, nil, 5 }},
+		{`"Held":{"b":{"Seat":1,"x":1}}`, func(s *state) { s.Held = map[string]hold{"b": {1}} }},
+		{`"Done":[{"Seat":2,"x":1}]`, func(s *state) { s.Queue, s.Done = []hold{}, []hold{{2}} }},
+		{`"Sold":{"a":{"Seat":2,"x":1}}`, func(s *state) { s.Queue, s.Sold["a"] = nil, hold{2} }},
+		// The step may have moved the leader, or have changed the seat of the last.
+		{`in the field "Leader.x"`, func(s *state) { s.Leader, s.Last = nil, &hold{3} }},
+		// A removal is no loss, also beside a new object that has nothing in common with the removed one.
+		{`"Held":{},"Sold":{"a":{"Seat":9}}`, func(s *state) { s.Sold["a"] = hold{9}; delete(s.Held, "a") }},
+		{`"Leader":null,"Last":{"Seat":5}`, func(s *state) { s.Held, s.Queue, s.Leader, s.Last.Seat = nil, []hold{}, nil, 5 }},
 	} {
-		logged := logOfTwoSteps(t, stepping(each.change), stored)
-		warning := "has dropped a stored field that the state's type lacks: add the field to the type\" key=offline field=" + each.lost
-		expect(t, []any{each.lost, logged.count(warning)}, []any{each.lost, min(1, len(each.lost))})
+		expectPart(t, storedAfter(t, stepping(each.change), stored), each.want)
 	}
 }

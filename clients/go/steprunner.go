@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,10 +37,12 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	if failure != nil {
 		return nil, nil, errors.New(failure.Message)
 	}
-	// This warning about stored fields that T lacks is deferred. If the step drops such a field, changedState warns of
-	// that first, and the field then gets no second warning.
-	defer r.warnings.warn(unknownFieldWarning, "", delivery.Key, loaded.Undeclared()...)
-	r.warnings.warnOfAlterations(delivery.Key, loaded.Misreadings())
+	misreadings, unfit := loaded.Misreadings()
+	if err := cmp.Or(unfit, loaded.CheckNoRename()); err != nil {
+		return nil, nil, fmt.Errorf("the stored state of %q %v", delivery.Key, err)
+	}
+	r.warnings.warn(unknownFieldWarning, "", delivery.Key, loaded.Undeclared()...)
+	r.warnings.warnOfAlterations(delivery.Key, misreadings)
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}
@@ -95,27 +98,19 @@ func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loa
 	change, err := loaded.Change()
 	// Migrate or the type's decoder may fill in a value that differs at each load, such as a random id, which must then
 	// be stored. That alone must not create a state, so skip the check for a key that would otherwise stay absent.
-	if stored := delivery.Step.State; err == nil && (stored != nil || change != nil || setsAlarm) {
-		if r.states.findVaryingDefaults(&loaded, stored, change != nil) {
+	if stored := delivery.Step.State; err == nil && (stored != nil || change != "" || setsAlarm) {
+		if r.states.findVaryingDefaults(&loaded, stored, change != "") {
 			change, err = loaded.Change()
 		}
 	}
-	if err != nil {
+	if err != nil || change == "" {
 		return nil, err
 	}
-	// Warn of values that JSON changes, even if the JSON is the same as before. The step may have changed only a time's
-	// zone, which is then lost.
-	r.warnings.warnOfAlterations(delivery.Key, r.states.codec.Alterations(loaded.State))
-	if change == nil {
-		return nil, nil
-	}
-	change.Text = r.states.versions.Stamp(change.Text)
-	if err := checkStateSize(change.Text); err != nil {
+	change = r.states.versions.Stamp(change)
+	if err := checkStateSize(change); err != nil {
 		return nil, err
 	}
-	r.warnings.warn(lostFieldWarning, "", delivery.Key, change.Lost...)
-	r.warnings.warn(roundedFieldWarning, "", delivery.Key, change.Rounded...)
-	return &change.Text, nil
+	return &change, nil
 }
 
 func init() { offline.Prepare, offline.CallerError = prepareOffline, callerError }

@@ -17,6 +17,9 @@ export const UNKNOWN_METHOD = "hedgerow.unknown_method";
 
 const TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
 
+const UNKNOWN_FIX =
+  "omit it, add it to the schema, or let the schema take unknown fields, as z.looseObject does";
+
 /**
  * These patterns find the expected type in the message of a schema's issue. A Standard Schema reports it nowhere
  * else.
@@ -135,7 +138,9 @@ export class ArgumentChecker {
     if (result.issues) throw this.#issueError(args, index, result.issues[0]);
     checked.push(result.value);
     return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
-      const mistake = fields.map(describeMistake).find((problem) => problem !== null);
+      const mistake = fields
+        .map((field) => describeMistake(field, args[index]))
+        .find((problem) => problem !== null);
       if (mistake !== undefined) throw this.#argumentError(index, mistake);
       for (const { path } of fields)
         site.warnings.warnOfDroppedField(site.key, `argument ${index + 1} of ${this.method}`, path);
@@ -206,15 +211,16 @@ export class ResultChecker {
 }
 
 /**
- * Describes a dropped field that is the caller's mistake: a misspelled name, or a surplus element of an array.
- * Returns null for any other field, since a newer caller may have sent it on purpose.
+ * Describes why a dropped field refuses the argument. Returns null for an unknown field that is null: it has no value
+ * to lose, and a newer caller sends it for each optional field that it does not use yet.
  */
-function describeMistake({ path, intended }: DroppedField): string | null {
+function describeMistake({ path, intended }: DroppedField, argument: unknown): string | null {
   const name = path.at(-1);
   if (typeof name === "number")
     return `${fieldText(path.slice(0, -1))}: the array is too long: give at most ${name} elements`;
-  if (intended === undefined) return null;
-  return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
+  const problem = `${fieldText(path)}: the schema has no such field`;
+  if (intended !== undefined) return `${problem}: name it ${quotePath([intended])}`;
+  return valueAt(argument, path) === null ? null : `${problem}: ${UNKNOWN_FIX}`;
 }
 
 /** Replaces a null in `root[0]` with the empty array or record that the issue expects. Returns its path, or none. */

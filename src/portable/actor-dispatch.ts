@@ -12,6 +12,7 @@ import {
 import type { StateMessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
+import { CALL_LEVELS, isTooDeep, TOO_DEEP } from "./json-depth.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
@@ -67,6 +68,8 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
 
 function decodeCall(data: Uint8Array): { method: string; args: readonly unknown[] } {
   const text = textOrNull(data);
+  if (text !== null && isTooDeep(text, CALL_LEVELS))
+    throw new Rejected(INVALID_CALL, `an argument ${TOO_DEEP}`);
   const call = text === null ? null : parseJsonObject(text);
   const method = call?.method;
   const args = call === null ? null : argumentsOf(call);

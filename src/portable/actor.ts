@@ -43,8 +43,7 @@ type JsonParameters<Parameters extends readonly unknown[]> =
  * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
  *
  * The type of the state is that of `initial`. If a field starts as null or empty, name its type, as in
- * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field: a
- * stored field that it lacks gets a warning. Give an optional field the initial value undefined.
+ * `bids: [] as Bid[]`. The state follows the rules of `keyState`, and `initial` must have each top-level field.
  *
  * @example
  * const Counter = actor({
@@ -72,8 +71,8 @@ export function actor<
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
- * the last arguments if their schemas accept undefined. A field that a schema drops gets one warning, but the call is
- * refused if it lacks a field whose name differs only by case, `_` and `-`. To find such fields, a schema may run again.
+ * the last arguments if their schemas accept undefined. The call is refused if a schema drops a field that is not null.
+ * To take unknown fields, use a schema that keeps them, such as `z.looseObject`. To find dropped fields, a schema may run again.
  *
  * `run` changes the state in place, and returns plain JSON or nothing. If it throws, nothing changes. Throw `Rejected`
  * to refuse the call.

@@ -1,5 +1,6 @@
 // Encodes and decodes JSON without changing a value in silence: for states, arguments and results.
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import { MAX_LEVELS, TOO_DEEP } from "./json-depth.ts";
 
 /** Maximum characters of a field's path in an error. The keys of a map may be long. */
 const MAX_PATH_CHARACTERS = 100;
@@ -35,37 +36,20 @@ export function parseJsonObject(text: string): JsonFields | null {
   }
 }
 
-/** Runs a recursive walk through a state, and replaces an overflow of the stack by the error of `fail`. */
-export function unlessTooDeep<T>(walk: () => T, fail: Fail): T {
-  try {
-    return walk();
-  } catch (error) {
-    throw error instanceof RangeError ? fail("is nested too deeply") : error;
-  }
-}
-
-/**
- * The JSON of a value. Throws the error of `fail` if JSON would drop or change a part. An array with a named property
- * goes to `onLost` instead, if that is given.
- */
-export function faithfulJson(value: unknown, fail: Fail, onLost?: (field: string) => void): string {
-  if (isPlainScalar(value)) return JSON.stringify(value);
-  const encode = () => {
-    const misfit = misfitOf(value, { parents: [], path: [], onLost });
-    if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-    return JSON.stringify(value);
-  };
-  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+/** The JSON of a value. Throws the error of `fail` if JSON would drop or change a part, or if the value is too deep. */
+export function faithfulJson(value: unknown, fail: Fail): string {
+  const misfit = isPlainScalar(value) ? null : misfitOf(value, { parents: [], path: [], fail });
+  if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+  return JSON.stringify(value);
 }
 
 /**
  * Throws the error of `fail` if `parsed`, the result of `JSON.parse(text)`, has a rounded integer. With `field`, only
- * that top-level field is checked.
+ * that top-level field is checked. The text must not be too deep.
  */
 export function checkIntegers(text: string, parsed: unknown, fail: Fail, field?: string): void {
   if (!MANY_DIGITS.test(text)) return;
-  const failDeep = (problem: string) => fail(`${problem}: use fewer levels`);
-  const rounded = unlessTooDeep(() => roundedInteger(text, parsed, field), failDeep);
+  const rounded = roundedInteger(text, parsed, field);
   if (rounded !== null) throw fail(`${describe(rounded)}: store that number as a string`);
 }
 
@@ -78,15 +62,16 @@ function isPlainScalar(value: unknown): boolean {
 interface Walk {
   readonly parents: object[];
   readonly path: (string | number)[];
-  readonly onLost: ((field: string) => void) | undefined;
+  readonly fail: Fail;
 }
 
 /** The first value that JSON would drop or change. A field that is undefined counts as absent. */
 function misfitOf(value: unknown, walk: Walk): Misfit | null {
-  const { parents, path, onLost } = walk;
+  const { parents, path, fail } = walk;
   if (typeof value !== "object" || value === null)
     return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
   if (parents.includes(value)) return { path, kind: "a cycle" };
+  if (parents.length === MAX_LEVELS) throw fail(TOO_DEEP);
   const isArray = Array.isArray(value);
   if (!isArray && !isPlain(value))
     return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
@@ -101,8 +86,7 @@ function misfitOf(value: unknown, walk: Walk): Misfit | null {
   }
   parents.pop();
   if (!isArray || Object.values(value).length === value.length) return null;
-  onLost?.(pathText(path));
-  return onLost ? null : { path, kind: "an array with a named property" };
+  return { path, kind: "an array with a named property" };
 }
 
 /** Also accepts the plain objects of another realm, as in tests under Jest. */

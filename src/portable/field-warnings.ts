@@ -12,14 +12,13 @@ const MAX_FIELDS = 100;
 export const NIL_FIX =
   "send an empty value in place of Go's nil slice, map or pointer, or let the schema take null";
 
-type Kind = "state" | "nested" | "replaced" | "call";
+type Kind = "state" | "nested" | "call";
 
 /** The warnings about the fields of one prefix's states, arguments and results. Each field gets one. */
 export class FieldWarnings {
   readonly #warned: Record<Kind, Set<string>> = {
     state: new Set(),
     nested: new Set(),
-    replaced: new Set(),
     call: new Set(),
   };
 
@@ -30,7 +29,7 @@ export class FieldWarnings {
 
   warnOfUnknownField(key: string, field: string): void {
     if (!this.#isFirst("state", field)) return;
-    const fix = "add it there, or after a rename, removal or typo declare a version and migrate";
+    const fix = "add it there, or to droppedFields if you have removed it";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
 
@@ -50,27 +49,6 @@ export class FieldWarnings {
         ? "declare a version and migrate, or start an optional field as undefined"
         : "correct the value, or start the field as null";
     this.#warn(key, pathText(changed.path), `${problem}: ${fix}`);
-  }
-
-  /**
-   * Warns that a step has set `list[name]` with a name that is no index, which JSON drops. Each array gets one
-   * warning.
-   */
-  warnOfLostProperty(key: string, field: string): void {
-    if (!this.#isFirst("state", field)) return;
-    const problem = "a step has given an array a named property, which is not stored";
-    this.#warn(key, field, `${problem}: use an object for this field`);
-  }
-
-  /**
-   * Warns once for each field's name, and not for each path, since the path may contain another key of a map each
-   * time.
-   */
-  warnOfReplacedField(key: string, path: Path): void {
-    if (!this.#isFirst("replaced", pathText(path.slice(-1)))) return;
-    const problem = "a step has replaced an object, and lost a field that newer code may need";
-    const fix = "change the object in place, or give the field as undefined to remove it";
-    this.#warn(key, pathText(path), `${problem}: ${fix}`);
   }
 
   /** `whole` names the checked value in the message, such as "argument 1 of bid". */

@@ -8,7 +8,9 @@ import type { KeyState } from "../api/key-states.ts";
  * A step fails, with an error that names the field, if the state breaks one of these rules:
  * - It is plain JSON, without a `Map`, `Set`, `Date`, other class instance, bytes, `bigint` or `NaN`.
  * - Each top-level field of `initial` stays and keeps its kind, such as number or array. Any field may become null, and a
- *   field that starts as null takes any kind. Leave optional fields out of `initial`.
+ *   field that starts as null takes any kind. Give an optional field the initial value undefined.
+ * - It does not both lack a field of `initial` and have an unknown one, as after a rename without a new `version`.
+ * - An object that the step replaces loses no field that `initial` lacks there. See `droppedFields`.
  * - It has no stored integer that JavaScript would round. Programs in other languages must store such ids as strings.
  *
  * @example

@@ -12,7 +12,9 @@ import {
   quotePath,
 } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
+import { isTooDeep, TOO_DEEP } from "./json-depth.ts";
 import { NestedKinds } from "./nested-kinds.ts";
+import { type Rename, RenamedFields } from "./renamed-fields.ts";
 import { ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
 import {
   newerStateError,
@@ -25,6 +27,10 @@ import {
 export const MAX_STATE_BYTES = 64 * 1024;
 
 const REPAIR_FIX = "put a valid state, which keeps the key's alarms";
+const OPTIONAL_FIX = "give each optional field the initial value undefined";
+const RENAME_FIX = `after a rename raise version and migrate, after a removal list the old name in droppedFields, or ${OPTIONAL_FIX}`;
+const LOSS_FIX =
+  "change the object in place or spread it, or to lose the field, give it as undefined or list its name in droppedFields";
 const OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 
 /**
@@ -39,6 +45,8 @@ const GENERATED_VALUE =
  * ones.
  */
 export type InitialFields = "all" | "required";
+
+type StateType = Pick<KeyState<object>, "initial" | "version" | "migrate" | "droppedFields">;
 
 /**
  * Decodes and encodes the states of one prefix. Types do not exist at run time, so the initial state stands in for the
@@ -58,13 +66,15 @@ export class StateJson {
   /** The names of the fields whose initial values look generated. */
   readonly #generated: readonly string[];
   readonly #shape: Shape | undefined;
+  readonly #dropped: ReadonlySet<string>;
+  readonly #renamed: RenamedFields;
   readonly #migrate: KeyState<object>["migrate"];
   readonly version: number;
 
-  /** Throws `invalid_argument`, with `what` as the name of `initial`. The caller has checked `version` and `migrate`. */
+  /** Throws `invalid_argument`, with `what` as the name of `initial`. The caller has checked the other options. */
   constructor(
     what: string,
-    { initial, version = 1, migrate }: Pick<KeyState<object>, "initial" | "version" | "migrate">,
+    { initial, version = 1, migrate, droppedFields }: StateType,
     private readonly initialFields: InitialFields,
   ) {
     this.#initial = checkedStateJson(what, initial, version);
@@ -76,6 +86,8 @@ export class StateJson {
       .filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value)))
       .map(([name]) => name);
     this.#shape = shapeOf(initial);
+    this.#dropped = new Set(droppedFields);
+    this.#renamed = new RenamedFields(initial, this.#dropped);
     this.#migrate = migrate;
     this.version = version;
   }
@@ -92,6 +104,7 @@ export class StateJson {
   ): object {
     if (stored === null) return JSON.parse(this.#initial);
     const fail = (problem: string) => stateError("the stored state", key, problem);
+    if (isTooDeep(stored)) throw fail(`${TOO_DEEP}, and ${REPAIR_FIX}`);
     let state = parseJsonObject(stored);
     if (state === null) throw fail(`is no JSON object: ${REPAIR_FIX}`);
     const version = versionOfFields(state);
@@ -101,15 +114,20 @@ export class StateJson {
     if (version < this.version) state = this.#migrated(key, state, version);
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: ${REPAIR_FIX}`);
+    // A caller's initial state may list only the fields that it reads, so only a step can tell a rename.
+    const isStep = reader !== "this process's actor";
+    const renamed = isStep ? this.#renamed.findIn(state) : undefined;
+    if (renamed !== undefined) throw fail(`${describeRename(renamed)}: ${RENAME_FIX}`);
     for (const each of this.#nestedKinds.changedIn(state))
       warnings?.warnOfChangedKind(key, "a stored state", each);
     const isComplete = this.#missingField(state) === undefined;
     // Warn of unknown fields if `initial` should list all fields, as in an actor's owner. A caller or a `keyState`
     // may list only some. They warn only if a known field is missing too, which suggests a rename.
-    const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
+    const declaresAll = this.initialFields === "all" && isStep;
     if (warnings && (declaresAll || !isComplete)) {
       for (const name in state) {
-        if (!this.#names.has(name)) warnings.warnOfUnknownField(key, pathText([name]));
+        if (!this.#names.has(name) && !this.#dropped.has(name))
+          warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
     return isComplete ? state : { ...JSON.parse(this.#initial), ...state };
@@ -118,6 +136,14 @@ export class StateJson {
   /** Call it before a step gets the state that `decode` has returned. */
   noteObjects(state: object): ReplacedObjects {
     return new ReplacedObjects(state, this.#shape);
+  }
+
+  /** Throws `handler_failed` if the step has replaced one of these objects, and so lost a field that its code may not know. */
+  checkReplaced(key: string, objects: ReplacedObjects): void {
+    const lost = objects.findLostField(this.#dropped);
+    if (lost === undefined) return;
+    const problem = `would lose the field ${quotePath(lost)}, since the step has replaced its object`;
+    throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
   }
 
   /**
@@ -162,7 +188,7 @@ export class StateJson {
     warnings?: FieldWarnings,
   ): string | undefined {
     const fail = (problem: string) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail, (field) => warnings?.warnOfLostProperty(key, field));
+    const json = faithfulJson(state, fail);
     if (json === before) return undefined;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
     const missing = this.#missingField(state as JsonFields);
@@ -172,6 +198,8 @@ export class StateJson {
     }
     const changed = this.#changedKind(state as JsonFields);
     if (changed !== null) throw fail(`${changed}: keep the field's kind, or start it as null`);
+    const renamed = this.#renamed.findIn(state); // the next step could not load such a state
+    if (renamed !== undefined) throw fail(`${describeRename(renamed)}: ${OPTIONAL_FIX}`);
     const text = withVersion(json, this.version);
     checkSize(state, text, fail);
     if (warnings) this.#warnOfNewState(key, state as JsonFields, warnings);
@@ -183,7 +211,7 @@ export class StateJson {
       warnings.warnOfChangedKind(key, "a step's new state", each);
     if (this.initialFields !== "all") return;
     for (const name in state) {
-      if (!this.#names.has(name) && state[name] !== undefined)
+      if (!this.#names.has(name) && !this.#dropped.has(name) && state[name] !== undefined)
         warnings.warnOfAddedField(key, pathText([name]));
     }
   }
@@ -212,10 +240,13 @@ export function checkedStateJson(what: string, state: unknown, version = 1): str
   const fail = (problem: string) => usageError(`${what} ${problem}`);
   if (!isObject(state)) throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
   if (VERSION_FIELD in state) throw fail(OWN_VERSION);
-  // An array's named properties are dropped without a warning, since no step would ever see them.
-  const json = faithfulJson(state, fail, () => {});
+  const json = faithfulJson(state, fail);
   checkSize(state, withVersion(json, version), fail);
   return json;
+}
+
+function describeRename({ missing, unknown }: Rename): string {
+  return `lacks the field ${quotePath(missing)}, and has the unknown field ${quotePath(unknown)}`;
 }
 
 function stateError(what: string, key: string, problem: string, cause?: unknown): HedgerowError {

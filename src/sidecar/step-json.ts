@@ -6,7 +6,8 @@ import type {
   StepRequest,
 } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject, unlessTooDeep } from "../portable/faithful-json.ts";
+import { parseJsonObject } from "../portable/faithful-json.ts";
+import { isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
 import { isObject } from "../runtime/value-kinds.ts";
 
 type FieldTypes = Readonly<Record<string, string>>;
@@ -74,16 +75,13 @@ export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
 /** Reads the body of a response. `stored` is the state of the request. Throws `handler_failed`. */
 export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutcome {
   const text = textOf(body) ?? "";
+  if (isTooDeep(text, 1)) throw responseError(`has a state that ${TOO_DEEP}`);
   const response = responseOf(text);
   if (response.delete && response.state)
     throw responseError("has delete and state: give one of them");
-  const tooDeepError = (problem: string) =>
-    responseError(`changes a state that ${problem}: use fewer levels`);
   return {
     reply: replyOf(response),
-    state: response.state
-      ? unlessTooDeep(() => changedState(text, stored), tooDeepError)
-      : undefined,
+    state: response.state ? changedState(text, stored) : undefined,
     ...alarmChangeOf(response),
     namedAlarms: response.alarms ? Object.entries(response.alarms).map(namedChangeOf) : undefined,
     delete: response.delete ?? undefined,
@@ -93,7 +91,8 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
 /** The JSON of the response's state; undefined if it equals the stored one. */
 function changedState(response: string, stored: string | null): string | undefined {
   const state = JSON.stringify(parseExactly(response).state);
-  return stored !== null && state === JSON.stringify(parseExactly(stored)) ? undefined : state;
+  if (stored === null || isTooDeep(stored)) return state;
+  return state === JSON.stringify(parseExactly(stored)) ? undefined : state;
 }
 
 function messageFields(data: Uint8Array): { message: string } | { messageBase64: string } {

@@ -1,6 +1,7 @@
 import type { AlarmPolicies, AlarmPolicy, StepRequest } from "../api/step-runner.ts";
 import type { ProcessStateHandlers } from "../attach/state-handlers.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
+import { CALL_LEVELS, isTooDeep } from "../portable/json-depth.ts";
 import { versionOfState } from "../states/state-versions.ts";
 import type { WorkerGroup } from "./worker-group.ts";
 import { attemptLimitOf } from "./worker-slots.ts";
@@ -70,7 +71,7 @@ export class PrefixWorkers {
       if (alarmName === undefined) return handlers.alarmTimeoutMs(prefix) !== null;
       return handlers.namedAlarms(prefix)?.has(alarmName) === true;
     };
-    const method = this.#methodsDiffer && data && parseJsonObject(decoder.decode(data))?.method;
+    const method = this.#methodsDiffer && data && methodOf(data);
     const hasMethod = (handlers: ProcessStateHandlers) =>
       typeof method === "string" && handlers.methods(prefix)?.has(method) === true;
     const needsMethod = this.#known.some((each) => hasMethod(each) && canRun(each));
@@ -78,6 +79,12 @@ export class PrefixWorkers {
       ({ handlers }) => canRun(handlers) && (!needsMethod || hasMethod(handlers)),
     );
   }
+}
+
+/** The field `method` of a call. Every worker refuses a call that is too deep, so parsing it would only cost time. */
+function methodOf(data: Uint8Array): unknown {
+  const text = decoder.decode(data);
+  return isTooDeep(text, CALL_LEVELS) ? undefined : parseJsonObject(text)?.method;
 }
 
 /**

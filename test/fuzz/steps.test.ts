@@ -69,8 +69,8 @@ test("a state that is nested too deeply fails the step", () => {
     () => json.decode("games/7", deep),
     () => json.encodeChanged("games/7", JSON.parse(deep), null),
     () => stepOutcomeOf(bytes(`{"state":${deep}}`), null),
-    () => stepOutcomeOf(bytes('{"state":{}}'), deep),
   ];
   const error = { code: "handler_failed", message: expect.stringContaining("nested too deeply") };
   for (const read of reads) expect(read).toThrow(expect.objectContaining(error));
+  expect(stepOutcomeOf(bytes('{"state":{}}'), deep).state).toBe("{}");
 });

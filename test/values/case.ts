@@ -32,10 +32,6 @@ export interface Case {
   readonly field?: RegExp;
   /** Default: all but "replaced state". */
   readonly ways?: readonly Way[];
-  /** The languages whose client of 0.7.0 lacks the type. */
-  readonly newIn?: readonly Language[];
-  /** Words of the changelog, if a call that gave a wrong result in 0.7.0 is refused now. */
-  readonly changelog?: string;
 }
 
 /** One value on its way from one language to another. */

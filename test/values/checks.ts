@@ -38,19 +38,16 @@ export function tableProblem(trip: Trip, observation: Observation): string | nul
   return hasArrived(observation) || !isExact ? null : failure("another value");
 }
 
-/** Whether a call with one or two of today's clients does at least as well as between two of the release. */
-export function releaseProblem(
-  trip: Trip,
-  before: Observation,
-  now: Observation,
-  changelog: string,
-): string | null {
+/**
+ * Whether a call with one or two of today's clients does at least as well as between two of the release. Only a call that
+ * got a warning there may be refused now.
+ */
+export function releaseProblem(before: Observation, now: Observation): string | null {
   const failure = (problem: string) => `${problem}: ${JSON.stringify({ before, now })}`;
-  if (hasArrived(before)) return hasArrived(now) ? null : failure("the value no longer arrives");
-  if (isRefused(before)) {
-    const isSilent = !isRefused(now) && !hasArrived(now) && now.warnings.length === 0;
-    return isSilent ? failure("a wrong value in place of an error") : null;
-  }
-  const isListed = trip.case.changelog !== undefined && changelog.includes(trip.case.changelog);
-  return !isRefused(now) || isListed ? null : failure("the changelog lacks this refusal");
+  if (isRefused(now))
+    return isRefused(before) || before.warnings.length > 0 ? null : failure("a new refusal");
+  if (hasArrived(now)) return null;
+  if (hasArrived(before)) return failure("the value no longer arrives");
+  const isSilent = isRefused(before) && now.warnings.length === 0;
+  return isSilent ? failure("a wrong value in place of an error") : null;
 }

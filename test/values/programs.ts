@@ -25,10 +25,9 @@ export async function preparePrograms(release?: Release): Promise<Programs> {
   await mkdir(path("node_modules"));
   await symlink(join(root, "clients/node"), path("node_modules/hedgerow-client"));
   await Bun.write(path("package.json"), "{}");
-  const isRelease = release !== undefined;
-  await Bun.write(path("node.json"), JSON.stringify(casesIn("Node", isRelease)));
-  await Bun.write(path("python.json"), JSON.stringify(casesIn("Python", isRelease)));
-  await Bun.write(path("cases.go"), goSource(casesIn("Go", isRelease)));
+  await Bun.write(path("node.json"), JSON.stringify(casesIn("Node")));
+  await Bun.write(path("python.json"), JSON.stringify(casesIn("Python")));
+  await Bun.write(path("cases.go"), goSource(casesIn("Go")));
   const goFiles = [path("runner.go"), path("types.go"), path("cases.go")] as const;
   const [go, python] = await Promise.all([
     buildGoProgram(goFiles, { name, folder: join(root, "clients/go") }),
@@ -42,11 +41,6 @@ export async function preparePrograms(release?: Release): Promise<Programs> {
   };
 }
 
-/** A program that was written for 0.7.0 declares no types of results in Node. */
-export function withoutResultTypes(programs: Programs): Programs {
-  return { ...programs, Node: (url) => [...programs.Node(url), "--no-result-types"] };
-}
-
 export async function extractOnce(release: Release): Promise<string> {
   const root = join(OUTPUT, release.name, "release");
   if (existsSync(root)) return root;
@@ -57,9 +51,8 @@ export async function extractOnce(release: Release): Promise<string> {
 }
 
 /** The texts of each case in one language. It sends those with a `value`, and receives those with a `readAs`. */
-function casesIn(language: Language, isRelease: boolean) {
-  return TABLE.flatMap(({ type, value, readAs = type, arrives = value, newIn }, number) => {
-    if (isRelease && newIn?.includes(language)) return [];
+function casesIn(language: Language) {
+  return TABLE.map(({ type, value, readAs = type, arrives = value }, number) => {
     return {
       number,
       type: type[language],

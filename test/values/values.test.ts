@@ -1,11 +1,10 @@
 // Runs the table of values through real nodes. README.md describes it.
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import { LONG } from "../kit/long.ts";
-import { RELEASE_32E72245 } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { type Trip, titleOf, tripsOf } from "./case.ts";
 import { releaseProblem, tableProblem } from "./checks.ts";
-import { preparePrograms, withoutResultTypes } from "./programs.ts";
+import { preparePrograms } from "./programs.ts";
 import { type Services, startServices } from "./service.ts";
 import { TABLE } from "./table.ts";
 import { Traveler } from "./trips.ts";
@@ -43,22 +42,14 @@ test(
 );
 
 test(
-  "clients of 0.7.0 and today's call each other, and only a call that gave a wrong result is refused now",
+  "the last release's clients and today's call each other, and only a call that got a warning is refused now",
   async () => {
-    const today = await startServices(withoutResultTypes(await PROGRAMS));
-    const released = await startServices(
-      withoutResultTypes(await preparePrograms(RELEASE_32E72245)),
-    );
-    const whole = await Bun.file(join(import.meta.dir, "../../CHANGELOG.md")).text();
-    const changelog = whole.slice(0, whole.indexOf("\n## 0.7.0")).replace(/\s+/g, " ");
-    const trips = TRIPS.filter(
-      ({ case: { newIn = [], field, changelog, name }, way, from, to }) => {
-        if (newIn.includes(from) || newIn.includes(to)) return false;
-        const isTelling =
-          field !== undefined || changelog !== undefined || /nested|pydantic/.test(name);
-        return LONG ? way !== "replaced state" : isTelling && !way.endsWith("state");
-      },
-    );
+    const today = await startServices(await PROGRAMS);
+    const released = await startServices(await preparePrograms(LAST_RELEASE));
+    const trips = TRIPS.filter(({ case: { field, name }, way }) => {
+      const isTelling = field !== undefined || /nested|pydantic/.test(name);
+      return LONG ? way !== "replaced state" : isTelling && !way.endsWith("state");
+    });
     const pairs = {
       "old to new": [released, today],
       "new to old": [today, released],
@@ -66,18 +57,18 @@ test(
     } as const;
     const traveler = new Traveler();
     const problems: string[] = [];
-    let unlisted = 0;
+    let newlyRefused = 0;
     for (const trip of trips) {
       const before = await traveler.observe(trip, released[trip.from], released[trip.to]);
       for (const [pair, [senders, receivers]] of Object.entries(pairs)) {
         const now = await traveler.observe(trip, senders[trip.from], receivers[trip.to]);
-        const problem = releaseProblem(trip, before, now, changelog);
+        const problem = releaseProblem(before, now);
         if (problem !== null) problems.push(`${titleOf(trip)}, ${pair}: ${problem}`);
-        if (releaseProblem(trip, before, now, "") !== null) unlisted++;
+        if (releaseProblem({ ...before, warnings: [] }, now) !== null) newlyRefused++;
       }
     }
     expect(problems).toEqual([]);
-    expect(unlisted, "control: the problems with an empty changelog").toBeGreaterThan(0);
+    expect(newlyRefused, "control: the problems without the release's warnings").toBeGreaterThan(0);
   },
   TIMEOUT_MS,
 );

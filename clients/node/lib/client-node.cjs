@@ -929,6 +929,45 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
+// src/portable/json-depth.ts
+var MAX_LEVELS = 100;
+var CALL_LEVELS = 2;
+var TOO_DEEP = `is nested too deeply, the limit is ${MAX_LEVELS} levels: use fewer levels`;
+var QUOTE = 34;
+var BACKSLASH = 92;
+var CURLY = 32;
+var OPENING = 123;
+var CLOSING = 125;
+function isTooDeep(text, outerLevels = 0) {
+  const limit = MAX_LEVELS + outerLevels;
+  if (text.length <= limit || countUpTo(text, "[", limit) + countUpTo(text, "{", limit) <= limit)
+    return false;
+  let levels = 0;
+  for (let at = 0;at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE)
+      at = endOfString(text, at);
+    else if ((code | CURLY) === CLOSING)
+      levels--;
+    else if ((code | CURLY) === OPENING && ++levels > limit)
+      return true;
+  }
+  return false;
+}
+function countUpTo(text, character, limit) {
+  let count = 0;
+  let at = text.indexOf(character);
+  for (;at >= 0 && count <= limit; at = text.indexOf(character, at + 1))
+    count++;
+  return count;
+}
+function endOfString(text, start) {
+  let at = start + 1;
+  while (at < text.length && text.charCodeAt(at) !== QUOTE)
+    at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;
+  return at;
+}
+
 // src/portable/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
@@ -945,29 +984,16 @@ function parseJsonObject(text) {
     return null;
   }
 }
-function unlessTooDeep(walk, fail) {
-  try {
-    return walk();
-  } catch (error) {
-    throw error instanceof RangeError ? fail("is nested too deeply") : error;
-  }
-}
-function faithfulJson(value, fail, onLost) {
-  if (isPlainScalar(value))
-    return JSON.stringify(value);
-  const encode = () => {
-    const misfit = misfitOf(value, { parents: [], path: [], onLost });
-    if (misfit !== null)
-      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-    return JSON.stringify(value);
-  };
-  return unlessTooDeep(encode, (problem) => fail(`${problem}: use fewer levels`));
+function faithfulJson(value, fail) {
+  const misfit = isPlainScalar(value) ? null : misfitOf(value, { parents: [], path: [], fail });
+  if (misfit !== null)
+    throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+  return JSON.stringify(value);
 }
 function checkIntegers(text, parsed, fail, field) {
   if (!MANY_DIGITS.test(text))
     return;
-  const failDeep = (problem) => fail(`${problem}: use fewer levels`);
-  const rounded = unlessTooDeep(() => roundedInteger(text, parsed, field), failDeep);
+  const rounded = roundedInteger(text, parsed, field);
   if (rounded !== null)
     throw fail(`${describe(rounded)}: store that number as a string`);
 }
@@ -976,11 +1002,13 @@ function isPlainScalar(value) {
   return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
 }
 function misfitOf(value, walk) {
-  const { parents, path, onLost } = walk;
+  const { parents, path, fail } = walk;
   if (typeof value !== "object" || value === null)
     return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
   if (parents.includes(value))
     return { path, kind: "a cycle" };
+  if (parents.length === MAX_LEVELS)
+    throw fail(TOO_DEEP);
   const isArray = Array.isArray(value);
   if (!isArray && !isPlain(value))
     return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
@@ -998,8 +1026,7 @@ function misfitOf(value, walk) {
   parents.pop();
   if (!isArray || Object.values(value).length === value.length)
     return null;
-  onLost?.(pathText(path));
-  return onLost ? null : { path, kind: "an array with a named property" };
+  return { path, kind: "an array with a named property" };
 }
 function isPlain(value) {
   const prototype = Object.getPrototypeOf(value);
@@ -1177,7 +1204,6 @@ class FieldWarnings {
   #warned = {
     state: new Set,
     nested: new Set,
-    replaced: new Set,
     call: new Set
   };
   constructor(prefix, logger) {
@@ -1187,7 +1213,7 @@ class FieldWarnings {
   warnOfUnknownField(key, field) {
     if (!this.#isFirst("state", field))
       return;
-    const fix = "add it there, or after a rename, removal or typo declare a version and migrate";
+    const fix = "add it there, or to droppedFields if you have removed it";
     this.#warn(key, field, `a stored state has a field that the initial state lacks: ${fix}`);
   }
   warnOfAddedField(key, field) {
@@ -1202,19 +1228,6 @@ class FieldWarnings {
     const problem = `${whole} has ${changed.kind ?? "no field"} where the initial state has ${changed.initialKind}`;
     const fix = changed.kind === null ? "declare a version and migrate, or start an optional field as undefined" : "correct the value, or start the field as null";
     this.#warn(key, pathText(changed.path), `${problem}: ${fix}`);
-  }
-  warnOfLostProperty(key, field) {
-    if (!this.#isFirst("state", field))
-      return;
-    const problem = "a step has given an array a named property, which is not stored";
-    this.#warn(key, field, `${problem}: use an object for this field`);
-  }
-  warnOfReplacedField(key, path) {
-    if (!this.#isFirst("replaced", pathText(path.slice(-1))))
-      return;
-    const problem = "a step has replaced an object, and lost a field that newer code may need";
-    const fix = "change the object in place, or give the field as undefined to remove it";
-    this.#warn(key, pathText(path), `${problem}: ${fix}`);
   }
   warnOfDroppedField(key, whole, path) {
     if (!this.#isFirst("call", `${whole} ${pathText([placeOf(path)])}`))
@@ -1243,6 +1256,7 @@ class FieldWarnings {
 var INVALID_CALL = "hedgerow.invalid_call";
 var UNKNOWN_METHOD = "hedgerow.unknown_method";
 var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
+var UNKNOWN_FIX = "omit it, add it to the schema, or let the schema take unknown fields, as z.looseObject does";
 var EXPECTS_CONTAINER = /\b(array|tuple|record|object)\b/i;
 var EXPECTS_COLLECTION = /\b(array|record)\b/i;
 var Integer = {
@@ -1310,7 +1324,7 @@ class ArgumentChecker {
       throw this.#issueError(args, index, result.issues[0]);
     checked.push(result.value);
     return this.#types[index]?.dropped.find(args[index], result.value)?.then((fields) => {
-      const mistake = fields.map(describeMistake).find((problem) => problem !== null);
+      const mistake = fields.map((field) => describeMistake(field, args[index])).find((problem) => problem !== null);
       if (mistake !== undefined)
         throw this.#argumentError(index, mistake);
       for (const { path } of fields)
@@ -1360,13 +1374,14 @@ class ResultChecker {
     return result.value;
   }
 }
-function describeMistake({ path, intended }) {
+function describeMistake({ path, intended }, argument) {
   const name = path.at(-1);
   if (typeof name === "number")
     return `${fieldText(path.slice(0, -1))}: the array is too long: give at most ${name} elements`;
-  if (intended === undefined)
-    return null;
-  return `${fieldText(path)}: the schema has no such field: name it ${quotePath([intended])}`;
+  const problem = `${fieldText(path)}: the schema has no such field`;
+  if (intended !== undefined)
+    return `${problem}: name it ${quotePath([intended])}`;
+  return valueAt(argument, path) === null ? null : `${problem}: ${UNKNOWN_FIX}`;
 }
 function fillNull(root, issue) {
   const expected = EXPECTS_COLLECTION.exec(issue.message)?.[0].toLowerCase();
@@ -1431,6 +1446,8 @@ function isThenable(value) {
 }
 function decodeCall(data) {
   const text = textOrNull(data);
+  if (text !== null && isTooDeep(text, CALL_LEVELS))
+    throw new Rejected(INVALID_CALL, `an argument ${TOO_DEEP}`);
   const call = text === null ? null : parseJsonObject(text);
   const method = call?.method;
   const args = call === null ? null : argumentsOf(call);
@@ -1556,6 +1573,86 @@ function compare(parent, name, { place, kind: initialKind, parts, element }, pat
   path.pop();
 }
 
+// src/portable/object-marks.ts
+var ID = /^_?id$/i;
+var REFERENCE = /(_id|Id|ID)$/;
+var TAGS = ["kind", "type"];
+function haveOtherTags(first, second) {
+  const isTag = (value) => typeof value === "string";
+  return TAGS.some((tag) => isTag(first[tag]) && isTag(second[tag]) && first[tag] !== second[tag]);
+}
+function haveOtherIds(first, second) {
+  return first.id !== undefined && second.id !== undefined && first.id !== second.id;
+}
+function marksOf(object) {
+  const filled = Object.entries(object).filter(([, value]) => value && typeof value !== "object");
+  const telling = filled.filter(([name, value]) => typeof value === "string" || REFERENCE.test(name));
+  const id = filled.find(([name]) => ID.test(name));
+  const values = (telling.length > 0 ? telling : filled).map((field) => JSON.stringify(field));
+  return { id: id && JSON.stringify(id), values: values.sort() };
+}
+
+// src/portable/renamed-fields.ts
+class RenamedFields {
+  dropped;
+  #declared;
+  constructor(initial, dropped) {
+    this.dropped = dropped;
+    this.#declared = declaredBy([initial]);
+  }
+  findIn(state) {
+    const found = { missing: [], unknown: [] };
+    const renamed = this.#declared && this.#search(state, this.#declared, [], found);
+    if (renamed !== undefined || found.missing.length === 0)
+      return renamed;
+    const byName = new Map(found.missing.map((path) => [path.at(-1), path]));
+    const unknown = found.unknown.find((path) => byName.has(path.at(-1)));
+    return unknown && { missing: byName.get(unknown.at(-1)), unknown };
+  }
+  #search(value, declared, path, found) {
+    if (Array.isArray(value)) {
+      for (const [index, element] of value.entries()) {
+        const renamed = this.#search(element, declared, [...path, index], found);
+        if (renamed !== undefined)
+          return renamed;
+      }
+    }
+    if (!isObject(value))
+      return;
+    const object = value;
+    if (path.length > 0 && haveOtherTags(object, declared.example))
+      return;
+    const missing = declared.required.filter((name) => !Object.hasOwn(object, name) || object[name] === undefined);
+    for (const name of missing)
+      found.missing.push([...path, name]);
+    for (const name in object) {
+      const inner = declared.fields.get(name);
+      if (inner !== undefined) {
+        const renamed = this.#search(object[name], inner, [...path, name], found);
+        if (renamed !== undefined)
+          return renamed;
+      }
+      if (declared.fields.has(name) || this.dropped.has(name) || object[name] === undefined)
+        continue;
+      if (missing[0] !== undefined)
+        return { missing: [...path, missing[0]], unknown: [...path, name] };
+      found.unknown.push([...path, name]);
+    }
+    return;
+  }
+}
+function declaredBy(values) {
+  const objects = values.flat(Infinity).filter(isContainer);
+  const names = [...new Set(objects.flatMap((object) => Object.keys(object)))];
+  if (names.length === 0)
+    return;
+  return {
+    example: { ...objects[0] },
+    required: names.filter((name) => objects.every((object) => object[name] !== undefined)),
+    fields: new Map(names.map((name) => [name, declaredBy(objects.map((each) => each[name]))]))
+  };
+}
+
 // src/portable/replaced-objects.ts
 function shapeOf(initial) {
   if (!isContainer(initial) || Array.isArray(initial))
@@ -1570,43 +1667,139 @@ class ReplacedObjects {
     this.state = state;
     this.#before = placesOf(state, shape);
   }
-  lostFields() {
+  findLostField(dropped) {
     const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
     if (replaced.length === 0)
-      return [];
+      return;
     const old = new Set(this.#before.map(({ value }) => value));
     const kept = new Set(placesOf(this.state, undefined).map(({ value }) => value));
-    const lost = [];
-    const compare = (place, successor) => {
-      const { value, shape } = place;
-      if (!isContainer(successor) || old.has(successor) || kept.has(value))
-        return;
-      if (Array.isArray(value) !== Array.isArray(successor))
-        return;
-      const names = [...namesOf(value)];
-      const isShared = (name) => Object.hasOwn(successor, name);
-      const isRecord = shape ? shape.size > 0 : !Array.isArray(value) && names.some(isShared);
-      for (const name of names) {
-        const field = value[name];
-        if (!isShared(name)) {
-          if (isRecord && !shape?.has(`${name}`))
-            lost.push([...pathOf(place), name]);
-        } else if (isContainer(field))
-          compare(childOf(place, name, field), successor[name]);
-      }
-    };
-    for (const place of replaced)
-      compare(place, currentValueAt(place));
-    return lost;
+    const comparison = new Comparison(old, kept, dropped);
+    const lists = new Set;
+    for (const place of replaced) {
+      const parent = place.parent;
+      if (!kept.has(parent.value))
+        continue;
+      if (Array.isArray(parent.value))
+        lists.add(parent);
+      else
+        comparison.compare(place, currentValueAt(place));
+    }
+    for (const list of lists)
+      comparison.compareElements(list.parts, list.value);
+    return comparison.lost;
   }
 }
+
+class Comparison {
+  old;
+  kept;
+  dropped;
+  lost;
+  constructor(old, kept, dropped) {
+    this.old = old;
+    this.kept = kept;
+    this.dropped = dropped;
+  }
+  compare(place, successor) {
+    const { value, shape } = place;
+    if (!isContainer(successor) || this.old.has(successor) || this.kept.has(value))
+      return;
+    if (Array.isArray(value) !== Array.isArray(successor))
+      return;
+    if (Array.isArray(successor))
+      return this.compareElements(place.parts, successor);
+    const [before, after] = [value, successor];
+    if (haveOtherTags(before, after) || haveOtherIds(marksOf(before), marksOf(after)))
+      return;
+    const isShared = (name) => Object.hasOwn(after, name);
+    const names = Object.keys(before);
+    const isRecord = shape ? shape.size > 0 : names.some(isShared);
+    const isLost = (name) => !isShared(name) && !shape?.has(name) && !this.dropped.has(name);
+    const name = isRecord ? names.find(isLost) : undefined;
+    if (name !== undefined)
+      this.lost ??= [...pathOf(place), name];
+    for (const part of place.parts)
+      if (isShared(part.name))
+        this.compare(part, after[part.name]);
+  }
+  compareElements(before, after) {
+    const removed = elementsOf(before.map(({ value }) => value), this.kept);
+    const added = elementsOf(after.filter(isContainer), this.old);
+    if (removed.length === 0 || added.length === 0)
+      return;
+    const stayed = before.filter(({ value }) => this.kept.has(value));
+    const common = commonMarks(stayed.map(({ value }) => value));
+    const byIdentity = new Map;
+    for (const element of removed) {
+      const alike = byIdentity.get(element.identity) ?? [];
+      byIdentity.set(element.identity, alike);
+      alike.push(element);
+    }
+    const unmatched = new Set(removed);
+    const changed = [];
+    const settle = (origin, copy) => {
+      if (origin === undefined)
+        return;
+      unmatched.delete(origin);
+      this.compare(before[origin.index], copy.value);
+    };
+    for (const copy of added) {
+      const alike = byIdentity.get(copy.identity)?.filter((each) => unmatched.has(each)) ?? [];
+      if (alike.length === 0)
+        changed.push(copy);
+      else
+        settle(closestTo(copy, alike), copy);
+    }
+    for (const copy of changed) {
+      const candidates = [...unmatched].filter((each) => mayBeCopy(each, copy, common));
+      settle(closestTo(copy, candidates), copy);
+    }
+  }
+}
+function elementsOf(list, lasting) {
+  const elements = [];
+  for (const [index, value] of list.entries()) {
+    if (lasting.has(value))
+      continue;
+    const marks = marksOf(value);
+    const identity = marks.id ?? marks.values.join();
+    elements.push({ ...marks, value, index, gap: index - elements.length, identity });
+  }
+  return elements;
+}
+function commonMarks(objects) {
+  const [first = [], ...others] = objects.map((object) => marksOf(object).values);
+  return first.filter((mark) => others.every((marks) => marks.includes(mark)));
+}
+function mayBeCopy(old, copy, common) {
+  if (haveOtherIds(old, copy))
+    return false;
+  const isShared = (mark) => !common.includes(mark) && copy.values.includes(mark);
+  return old.gap === copy.gap || old.values.some(isShared);
+}
+function closestTo({ value: copy }, candidates) {
+  let [closest, mostEqual, fewestLacking] = [candidates[0], -1, 0];
+  for (const candidate of candidates) {
+    const names = Object.keys(candidate.value);
+    const equal = names.filter((name) => candidate.value[name] === copy[name]).length;
+    const lacking = names.filter((name) => !Object.hasOwn(copy, name)).length;
+    if (equal === names.length)
+      return candidate;
+    if (equal > mostEqual || equal === mostEqual && lacking < fewestLacking)
+      [closest, mostEqual, fewestLacking] = [candidate, equal, lacking];
+  }
+  return closest;
+}
 function placesOf(state, shape) {
-  const places = [{ value: state, name: "", parent: null, shape }];
+  const places = [{ value: state, name: "", parent: null, shape, parts: [] }];
   for (const place of places) {
     for (const name of namesOf(place.value)) {
       const field = place.value[name];
-      if (isContainer(field))
-        places.push(childOf(place, name, field));
+      if (!isContainer(field))
+        continue;
+      const part = childOf(place, name, field);
+      place.parts.push(part);
+      places.push(part);
     }
   }
   return places;
@@ -1618,7 +1811,7 @@ function currentValueAt({ parent, name, value }) {
   return parent === null ? value : parent.value[name];
 }
 function childOf(parent, name, value) {
-  return { value, name, parent, shape: parent.shape?.get(`${name}`) };
+  return { value, name, parent, shape: parent.shape?.get(`${name}`), parts: [] };
 }
 function pathOf({ parent, name }) {
   return parent === null ? [] : [...pathOf(parent), name];
@@ -1641,6 +1834,9 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
 var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
+var OPTIONAL_FIX = "give each optional field the initial value undefined";
+var RENAME_FIX = `after a rename raise version and migrate, after a removal list the old name in droppedFields, or ${OPTIONAL_FIX}`;
+var LOSS_FIX = "change the object in place or spread it, or to lose the field, give it as undefined or list its name in droppedFields";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
 var GENERATED_VALUE = /[\da-f]{8}(-[\da-f]{4}){3}-(?!0{12})[\da-f]{12}|\b[12]\d{9}(?!000)\d{3}\b|T(?!00:00:00)[\d:]{8}\.\d{3}/;
 
@@ -1652,9 +1848,11 @@ class StateJson {
   #names;
   #generated;
   #shape;
+  #dropped;
+  #renamed;
   #migrate;
   version;
-  constructor(what, { initial, version = 1, migrate }, initialFields) {
+  constructor(what, { initial, version = 1, migrate, droppedFields }, initialFields) {
     this.initialFields = initialFields;
     this.#initial = checkedStateJson(what, initial, version);
     const fields = Object.entries(JSON.parse(this.#initial));
@@ -1663,6 +1861,8 @@ class StateJson {
     this.#names = new Set(Object.keys(initial));
     this.#generated = fields.filter(([, value]) => GENERATED_VALUE.test(JSON.stringify(value))).map(([name]) => name);
     this.#shape = shapeOf(initial);
+    this.#dropped = new Set(droppedFields);
+    this.#renamed = new RenamedFields(initial, this.#dropped);
     this.#migrate = migrate;
     this.version = version;
   }
@@ -1670,6 +1870,8 @@ class StateJson {
     if (stored === null)
       return JSON.parse(this.#initial);
     const fail = (problem) => stateError("the stored state", key, problem);
+    if (isTooDeep(stored))
+      throw fail(`${TOO_DEEP}, and ${REPAIR_FIX}`);
     let state = parseJsonObject(stored);
     if (state === null)
       throw fail(`is no JSON object: ${REPAIR_FIX}`);
@@ -1684,13 +1886,17 @@ class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
+    const isStep = reader !== "this process's actor";
+    const renamed = isStep ? this.#renamed.findIn(state) : undefined;
+    if (renamed !== undefined)
+      throw fail(`${describeRename(renamed)}: ${RENAME_FIX}`);
     for (const each of this.#nestedKinds.changedIn(state))
       warnings?.warnOfChangedKind(key, "a stored state", each);
     const isComplete = this.#missingField(state) === undefined;
-    const declaresAll = this.initialFields === "all" && reader !== "this process's actor";
+    const declaresAll = this.initialFields === "all" && isStep;
     if (warnings && (declaresAll || !isComplete)) {
       for (const name in state) {
-        if (!this.#names.has(name))
+        if (!this.#names.has(name) && !this.#dropped.has(name))
           warnings.warnOfUnknownField(key, pathText([name]));
       }
     }
@@ -1698,6 +1904,13 @@ class StateJson {
   }
   noteObjects(state) {
     return new ReplacedObjects(state, this.#shape);
+  }
+  checkReplaced(key, objects) {
+    const lost = objects.findLostField(this.#dropped);
+    if (lost === undefined)
+      return;
+    const problem = `would lose the field ${quotePath(lost)}, since the step has replaced its object`;
+    throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
   }
   mayDecodeDifferently(key, stored, decoded) {
     if (this.version === 1 && this.#generated.length === 0)
@@ -1732,7 +1945,7 @@ class StateJson {
   }
   encodeChanged(key, state, before, warnings) {
     const fail = (problem) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail, (field) => warnings?.warnOfLostProperty(key, field));
+    const json = faithfulJson(state, fail);
     if (json === before)
       return;
     if (VERSION_FIELD in state)
@@ -1745,6 +1958,9 @@ class StateJson {
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: keep the field's kind, or start it as null`);
+    const renamed = this.#renamed.findIn(state);
+    if (renamed !== undefined)
+      throw fail(`${describeRename(renamed)}: ${OPTIONAL_FIX}`);
     const text = withVersion(json, this.version);
     checkSize(state, text, fail);
     if (warnings)
@@ -1757,7 +1973,7 @@ class StateJson {
     if (this.initialFields !== "all")
       return;
     for (const name in state) {
-      if (!this.#names.has(name) && state[name] !== undefined)
+      if (!this.#names.has(name) && !this.#dropped.has(name) && state[name] !== undefined)
         warnings.warnOfAddedField(key, pathText([name]));
     }
   }
@@ -1785,9 +2001,12 @@ function checkedStateJson(what, state, version = 1) {
     throw fail(`is ${kindOf(state)}: give an object, such as { count: 0 }`);
   if (VERSION_FIELD in state)
     throw fail(OWN_VERSION);
-  const json = faithfulJson(state, fail, () => {});
+  const json = faithfulJson(state, fail);
   checkSize(state, withVersion(json, version), fail);
   return json;
+}
+function describeRename({ missing, unknown }) {
+  return `lacks the field ${quotePath(missing)}, and has the unknown field ${quotePath(unknown)}`;
 }
 function stateError(what, key, problem, cause) {
   return new HedgerowError("handler_failed", `${what} of ${JSON.stringify(key)} ${problem}`, {
@@ -1816,7 +2035,8 @@ var STATE_OPTIONS = [
   "alarmTimeoutMs",
   "maxConcurrentAlarms",
   "version",
-  "migrate"
+  "migrate",
+  "droppedFields"
 ];
 function checkedKeyState(what, given, initialFields = "required") {
   if (!isObject(given))
@@ -1825,6 +2045,7 @@ function checkedKeyState(what, given, initialFields = "required") {
   const handlers = given;
   const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
   checkVersion(what, handlers);
+  checkDroppedFields(`${what}.droppedFields`, handlers.droppedFields);
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
@@ -1865,6 +2086,10 @@ function checkAlarmLimit(what, limit) {
     return;
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_CONCURRENT_ALARMS)
     throw usageError(`${what} is invalid: give a whole number from 1 to ${MAX_CONCURRENT_ALARMS}`);
+}
+function checkDroppedFields(what, names = []) {
+  if (!Array.isArray(names) || names.some((name) => typeof name !== "string"))
+    throw usageError(`${what} is no array of names: give one such as ["cents"]`);
 }
 function checkVersion(what, { version = 1, migrate }) {
   if (!Number.isInteger(version) || version < 1 || version > MAX_STATE_VERSION)
@@ -2140,8 +2365,8 @@ class KeyStateRunner {
       return { reply, delete: true };
     let changed = json.encodeChanged(context.key, state, before, warnings);
     if (changed !== undefined) {
-      for (const path of objects?.lostFields() ?? [])
-        warnings.warnOfReplacedField(context.key, path);
+      if (objects !== null)
+        json.checkReplaced(context.key, objects);
     } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
       changed = json.encodeChanged(context.key, state, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
@@ -3513,6 +3738,8 @@ function replyError(key, method, problem) {
 }
 function decodeReply(reply, fail) {
   const text = textOf(reply) || "null";
+  if (isTooDeep(text))
+    throw fail(TOO_DEEP);
   let result;
   try {
     result = JSON.parse(text);

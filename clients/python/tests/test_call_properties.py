@@ -67,7 +67,7 @@ def make_mistake(tree: object, mistake: str, choose: Callable[[list[Any]], Any])
     path, record = choose([(path, each) for path, each in containers_of(tree) if "field_0" in each])
     name = choose([name for name in record if name != "field_tag"])
     if mistake == "unknown":
-        record["later"] = record[name]
+        record["later"] = [record[name]]
         return f"{path}later"
     record[choose([name.title(), name.replace("_", ""), name.replace("_", "-")])] = record.pop(name)
     return f"{path}{name}"
@@ -104,7 +104,7 @@ def test_a_mistake_at_any_depth_is_named_with_its_path(caplog: Log) -> None:
     for mistake, place, expected in [
         ("spelling", "argument", "invalid_argument"),
         ("length", "argument", "invalid_argument"),
-        ("unknown", "argument", "one warning"),
+        ("unknown", "argument", "invalid_argument"),
         ("spelling", "result", "one warning"),
         ("length", "result", "outcome_unknown"),
         ("unknown", "result", "one warning"),
@@ -116,5 +116,5 @@ def test_a_mistake_at_any_depth_is_named_with_its_path(caplog: Log) -> None:
 def test_control_without_a_check_a_misspelled_field_is_dropped_in_silence(
     module: str, caplog: Log, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(f"hedgerow._states.{module}.unknown_field_alterations", lambda *_: ())
+    monkeypatch.setattr(f"hedgerow._states.{module}.unknown_field_alterations", lambda *_, **__: ())
     assert any(outcome_of_mistake(seed, "spelling", "argument", caplog) == "silent" for seed in SEEDS)

@@ -13,6 +13,8 @@ from nodes import raises
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
+import hedgerow
+
 
 @dataclass
 class Item:
@@ -72,17 +74,10 @@ def test_an_untagged_field_of_go_gets_an_error_with_its_tag(order: object) -> No
 
 @ORDERS
 @pytest.mark.parametrize("name", ["color", "SKU"])
-def test_another_unknown_field_of_an_argument_gets_one_warning(
-    order: object, name: str, caplog: pytest.LogCaptureFixture
-) -> None:
-    owner = Echo(order)
-    for _ in range(2):
-        owner.call_with_json(order_with(sku="b", **{name: "secret"}))
-    (warning,) = caplog.messages
-    assert warning.startswith(
-        f"in the argument 'value' of Echo.echo, the field 'items.1.{name}' is dropped, since Item"
-    )
-    assert "secret" not in warning
+def test_another_unknown_field_of_an_argument_is_refused(order: object, name: str) -> None:
+    with pytest.raises(hedgerow.InvalidArgumentError, match=f"'items.1.{name}' .* is unknown") as refusal:
+        Echo(order).call_with_json(order_with(sku="b", **{name: "secret"}))
+    assert "secret" not in str(refusal.value)
 
 
 @ORDERS
@@ -97,8 +92,8 @@ def test_each_unknown_field_of_a_result_gets_one_warning(order: object, caplog: 
 
 def test_many_items_share_a_warning_and_classes_do_not(caplog: pytest.LogCaptureFixture) -> None:
     items = {str(number): {"sku": "a", "note": 1} for number in range(200)}
-    Echo(in_dataclass(dict[str, Item])).call_with_json({"items": items, "note": 1})
-    assert [each.split("'")[3] for each in caplog.messages] == ["note", "items.0.note"]
+    Echo(in_dataclass(dict[str, Item])).result_of_json({"items": items, "note": 1})
+    assert [each.split("'")[1] for each in caplog.messages] == ["note", "items.0.note"]
 
 
 @pytest.mark.parametrize("outer", [in_dataclass, in_model])
@@ -194,9 +189,9 @@ def test_each_time_that_loses_nanoseconds_gets_one_warning(span: type, caplog: p
     assert "the field 'ends.0' loses its nanoseconds" in caplog.messages[1]
 
 
-def test_a_time_of_day_that_loses_its_zone_in_a_model_gets_a_warning(caplog: pytest.LogCaptureFixture) -> None:
-    Echo(kind := in_model(time)).call(kind(items=time(9, tzinfo=ZoneInfo("Europe/Berlin"))))
-    assert ["'items' is a time of day that loses its time zone" in each for each in caplog.messages] == [True]
+def test_a_time_of_day_that_would_lose_its_zone_in_a_model_is_refused() -> None:
+    with pytest.raises(TypeError, match=r"'items' .* is a time of day that would lose its time zone"):
+        Echo(kind := in_model(time)).call(kind(items=time(9, tzinfo=ZoneInfo("Europe/Berlin"))))
 
 
 def test_a_duration_of_go_is_not_read_as_seconds_in_silence(caplog: pytest.LogCaptureFixture) -> None:

@@ -126,7 +126,8 @@ def raw_show() -> OfflineKey[Show, Any]:
     ("message", "problem"),
     [
         *((json.dumps({"method": name}), "unknown_method") for name in ("on_alarm", "__init__", "undeclared", "put")),
-        *((each, "invalid_call: the message is no call") for each in (b"", b"\xff", "[]", "{}", "[" * 9999)),
+        *((each, "invalid_call: the message is no call") for each in (b"", b"\xff", "[]", "{}")),
+        ("[" * 9999, "invalid_call: an argument is nested too deeply"),
         ('{"method":"reserve","args":{"seat":"A4"}}', "invalid_call: the message is no call"),
         ('{"method":"reserve"}', r"invalid_call: reserve\(seat, seconds, guest\) takes 1 to 3 arguments, .* has 0"),
         ('{"method":"cancel","args":[1]}', "invalid_call: .* takes 0 arguments, but the call has 1"),
@@ -148,12 +149,10 @@ def test_the_owner_reads_the_times_of_other_languages_and_ignores_further_fields
     assert key.send('{"method":"cancel"}') == b"null"
 
 
-def test_an_argument_that_loses_its_zone_gets_one_warning(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_argument_that_would_lose_its_zone_is_refused() -> None:
     holds = {"a": Hold("ann", NOON.astimezone(ZoneInfo("Europe/Berlin")))}
-    for _ in range(2):
-        assert OfflineActor(Show).call(Show.put, holds) == Show(holds)
-    (warning,) = caplog.messages
-    assert warning.startswith("in the argument 'holds' of Show.put, the field 'a.until' keeps its offset but loses")
+    with pytest.raises(TypeError, match=r"'a.until' of the argument 'holds' .* lose its time zone"):
+        OfflineActor(Show).call(Show.put, holds)
 
 
 def test_in_an_event_loop_time_passes_and_a_retry_with_an_id_fires_no_due_alarm() -> None:

@@ -74,10 +74,11 @@ def test_a_step_that_changes_nothing_stores_a_default_that_would_differ(
 
 @FORMS
 def test_a_default_inside_a_list_is_stored_and_unknown_fields_stay(form: Any) -> None:
-    key = key_of(form(list[form(UUID, uuid4)], list), '{"later": 1, "new": [{"later": 2}]}')  # type: ignore[misc]
+    stored = '{"count": 0, "later": 1, "new": [{}]}'
+    key = key_of(form(list[form(UUID, uuid4)], list), stored)  # type: ignore[misc]
     assert key.send("") == key.send("")
     tree = json.loads(key._stored or "")
-    assert (tree["later"], tree["new"][0]["later"]) == (1, 2)
+    assert (tree["later"], tree["new"][0].keys()) == (1, {"count", "new"})
 
 
 @FORMS

@@ -4,7 +4,7 @@ import json
 import threading
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass, field, make_dataclass
+from dataclasses import asdict, dataclass, field, make_dataclass
 from datetime import UTC, datetime, timedelta, timezone
 from enum import IntEnum, StrEnum
 from functools import cached_property
@@ -66,12 +66,11 @@ def stored_item(kind: Any, value: object) -> Any:
 
 @BOXES
 @pytest.mark.parametrize("time", [MORNING, *REPEATED, SKIPPED], ids=str)
-def test_a_time_in_a_zone_keeps_its_instant_and_gets_one_warning(
-    box: Any, time: datetime, caplog: pytest.LogCaptureFixture
-) -> None:
-    assert stored_item(box(datetime), time).timestamp() == time.timestamp()
-    (warning,) = caplog.messages
-    assert "in the state of 'k/7', the field 'item' keeps its offset but loses its time zone: store UTC" in warning
+def test_a_time_in_a_zone_fails_the_step_and_keeps_its_instant_in_utc(box: Any, time: datetime) -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match=r"'item' would .* lose its time zone: use astimezone\(UTC\)"):
+        stored_item(box(datetime), time)
+    for zone in (UTC, ZoneInfo("UTC")):
+        assert stored_item(box(datetime), time.astimezone(zone)).timestamp() == time.timestamp()
 
 
 @BOXES
@@ -84,16 +83,25 @@ def test_a_time_in_a_zone_keeps_its_instant_and_gets_one_warning(
         (dict[str, Slot], {str(number): Slot(REPEATED[0]) for number in range(200)}),
     ],
 )
-def test_times_of_the_repeated_hour_in_a_container_get_one_warning(
-    box: Any, annotation: object, value: Any, caplog: pytest.LogCaptureFixture
-) -> None:
-    assert len(stored_item(box(annotation), value)) == len(value)
-    assert ["loses its time zone" in each for each in caplog.messages] == [True]
+def test_times_of_the_repeated_hour_in_a_container_fail_the_step(box: Any, annotation: object, value: Any) -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match="lose its time zone"):
+        stored_item(box(annotation), value)
 
 
-def test_a_zone_is_reported_though_the_stored_text_stays(caplog: pytest.LogCaptureFixture) -> None:
-    after_steps(dataclass_box(datetime), lambda box: setattr(box, "item", MORNING), {"item": MORNING.isoformat()})
-    assert "loses its time zone" in caplog.text
+def test_a_zone_fails_the_step_though_the_stored_text_stays() -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match="lose its time zone"):
+        after_steps(dataclass_box(datetime), lambda box: setattr(box, "item", MORNING), {"item": MORNING.isoformat()})
+
+
+def test_a_naive_time_with_a_fold_fails_the_step() -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match="lose its fold"):
+        stored_item(dataclass_box(datetime), datetime(2030, 10, 27, 2, 30, fold=1))
+
+
+def test_a_public_attribute_that_is_no_field_fails_the_step_of_a_class_with_post_init() -> None:
+    kind = make_dataclass("Box", [("paid", bool, False)], namespace={"__post_init__": lambda _: None})
+    with pytest.raises(hedgerow.HandlerFailedError, match="'payed' is no field"):
+        after_steps(kind, lambda box: setattr(box, "payed", True))
 
 
 @BOXES
@@ -121,7 +129,6 @@ def test_a_type_that_restores_its_zone_gets_no_warning(caplog: pytest.LogCapture
         (dataclass_box(list[int]), [Level.LOW], "another class"),
         (dataclass_box(dict[str, int]), {Color.RED: 1}, "another class"),
         (dataclass_box(datetime), Moment(2030, 1, 2), "another class"),
-        (dataclass_box(datetime), datetime(2030, 10, 27, 2, 30, fold=1), "loses its fold"),
         (model_box(dict[str, int]), defaultdict(int, a=1), "another class"),
         (model_box(dict[str, int]), OrderedDict(a=1), "another class"),
         (model_box(Color), "red", "another class"),
@@ -205,26 +212,29 @@ class Board:
 
 
 def test_a_stored_field_that_the_type_lacks_gets_one_warning(caplog: pytest.LogCaptureFixture) -> None:
-    after_steps(Board, lambda _: None, {"takings": 5, "open": {name: {"note": 1} for name in "abc"}})
+    after_steps(
+        Board,
+        lambda _: None,
+        {**asdict(Board()), "takings": 5, "open": {name: {**asdict(Plain()), "note": 1} for name in "abc"}},
+    )
     assert [each.split(",")[0] for each in caplog.messages] == [
         "the state of 'k/7' has the field 'takings'",
         "the state of 'k/7' has the field 'open.a.note'",
     ]
-    assert all(each.endswith("declare a version and migrate") for each in caplog.messages)
+    assert all(each.endswith("to dropped_fields if you have removed it") for each in caplog.messages)
 
 
 @pytest.mark.parametrize(
-    ("change", "is_lost"),
+    ("change", "copies"),
     [
-        (lambda board: board.done.append(board.open.pop("a")), True),
-        (lambda board: setattr(board, "current", board.open.pop("a")), True),
-        (lambda board: board.open.update(b=board.open.pop("a")), False),
-        (lambda board: board.done.append(board.open["a"]), False),
-        (lambda board: board.open.clear(), False),
+        (lambda board: board.done.append(board.open.pop("a")), 1),
+        (lambda board: setattr(board, "current", board.open.pop("a")), 1),
+        (lambda board: board.open.update(b=board.open.pop("a")), 1),
+        (lambda board: board.done.append(board.open["a"]), 2),
+        (lambda board: board.open.clear(), 0),
     ],
 )
-def test_an_object_that_moves_without_its_unknown_field_gets_one_warning(
-    change: Callable[[Board], object], is_lost: bool, caplog: pytest.LogCaptureFixture
-) -> None:
-    after_steps(Board, lambda board: "a" in board.open and change(board), {"open": {"a": {"count": 1, "note": 1}}})
-    assert caplog.text.count("loses the field 'open.a.note'") == caplog.text.count("loses") == is_lost
+def test_an_object_that_moves_keeps_its_unknown_field(change: Callable[[Board], object], copies: int) -> None:
+    handlers = hedgerow.KeyState(Board, on_message=lambda board, *_: (change(board), "")[1])
+    (key := OfflineKey(handlers, state='{"open": {"a": {"count": 1, "note": 1}}}')).send("")
+    assert (key._stored or "").count('"note"') == copies

@@ -213,7 +213,7 @@ def cycle() -> object:
         (Any, [{"a": 1}] * 9 + [{1: 1}], "'item.9' has a key that is int"),
         (Any, [{"a": 1}] * 9 + [{"a": (1,)}], "'item.9.a' is tuple"),
         (Any, cycle(), "it contains itself"),
-        (Any, nested_lists(10_000), "too many levels"),
+        (Any, nested_lists(10_000), "the limit is 100 levels"),
     ],
 )
 def test_a_value_that_would_not_return_fails_the_step(annotation: object, value: object, problem: str) -> None:
@@ -237,7 +237,7 @@ def test_a_value_that_would_not_return_fails_the_step(annotation: object, value:
         (dict[int, int], '{"secret": 1}', "'item' has a key that is no int"),
         (dict[int, int], '{"1": 1, "01": 2}', "'item' has a key that is not written as"),
         (Line, '{"unitPrice": "secret"}', "'item.unitPrice' fails pydantic's check 'float_parsing'"),
-        (Any, "[" * 5000 + "]" * 5000, "too many levels"),
+        (Any, "[" * 5000 + "]" * 5000, "the limit is 100 levels"),
     ],
     ids=lambda each: str(each)[:30],
 )
@@ -311,7 +311,7 @@ class GridModel(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Grid, GridModel])
-@pytest.mark.parametrize("stored", [None, {"later": 1}])
+@pytest.mark.parametrize("stored", [None, {}])
 def test_a_step_changes_only_its_own_copy_of_a_default(kind: type[Any], stored: object) -> None:
     assert tree_after(kind, stored, lambda grid: grid.rows[0].append(1))["rows"] == [[0, 0, 1], [0, 0]]
     assert EMPTY_ROWS == [[0, 0], [0, 0]]
@@ -355,21 +355,19 @@ BIDS = [{"amount": amount, "note": "", "later": later} for amount, later in ((5,
 
 
 @pytest.mark.parametrize(
-    ("change", "kept", "is_logged"),
+    ("change", "kept"),
     [
-        (lambda bids: bids.insert(0, bids.pop()), ["c", "a", "b"], False),
-        (lambda bids: bids.insert(2, Bid(9)), ["a", "b", None, "c"], False),
-        (lambda bids: bids.pop(0), ["b", "c"], False),
-        (lambda bids: bids.sort(key=lambda bid: bid.amount), ["c", "a", "b"], False),
-        (lambda bids: bids.__setitem__(0, Bid(6)), [None, "b", "c"], True),
+        (lambda bids: bids.insert(0, bids.pop()), ["c", "a", "b"]),
+        (lambda bids: bids.insert(2, Bid(9)), ["a", "b", None, "c"]),
+        (lambda bids: bids.pop(0), ["b", "c"]),
+        (lambda bids: bids.sort(key=lambda bid: bid.amount), ["c", "a", "b"]),
     ],
 )
-def test_only_a_replaced_item_of_a_list_loses_its_unknown_fields(
-    change: Callable[[list[Bid]], object], kept: list[str | None], is_logged: bool, caplog: pytest.LogCaptureFixture
+def test_an_item_of_a_list_keeps_its_unknown_fields_in_any_position(
+    change: Callable[[list[Bid]], object], kept: list[str | None]
 ) -> None:
     tree = tree_after(Auction, {"bids": BIDS}, lambda auction: change(auction.bids))
     assert [bid.get("later") for bid in tree["bids"]] == kept
-    assert ("the state of 'k/7' loses the field 'bids.0.later'" in caplog.text) == is_logged == ("loses" in caplog.text)
 
 
 @pytest.mark.parametrize(
@@ -379,48 +377,19 @@ def test_only_a_replaced_item_of_a_list_loses_its_unknown_fields(
         (lambda bids: bids[:1], ["a"]),
         (lambda bids: [Bid(5), *bids], [None, "a", "b"]),
         (lambda _: [Bid(5)] * 3, ["a", "b", None]),
-        (lambda _: [Bid(6), Bid(5)], [None, "b"]),
-        (lambda _: [Bid(5)], [None]),
     ],
 )
 def test_an_item_never_gets_the_unknown_fields_of_its_removed_twin(
-    change: Callable[[list[Bid]], list[Bid]], kept: list[str | None], caplog: pytest.LogCaptureFixture
+    change: Callable[[list[Bid]], list[Bid]], kept: list[str | None]
 ) -> None:
     tree = tree_after(Auction, {"bids": BIDS[:2]}, lambda auction: setattr(auction, "bids", change(auction.bids)))
     assert [bid.get("later") for bid in tree["bids"]] == kept
-    assert ("loses the field" in caplog.text) == (not {"a", "b"} <= set(kept) and None in kept)
 
 
-def test_an_object_keeps_its_unknown_fields_under_a_new_name_and_when_it_changes_in_place() -> None:
-    def rename(auction: Auction) -> None:
-        auction.by_user = {"z": auction.by_user["a"], "a": Bid(9)}
-
-    moved = tree_after(Auction, {"by_user": {"a": BIDS[0]}}, rename)["by_user"]
-    assert moved == {"z": BIDS[0], "a": {"amount": 9, "note": ""}}
-    tree = tree_after(
-        box_of(list[Cell]), {"item": [{"row": 1, "later": 1}]}, lambda box: setattr(box.item[0], "row", 2)
-    )
-    assert tree == {"item": [{"row": 2, "later": 1}]}
-
-
-def test_the_error_of_a_stored_null_names_its_fix() -> None:
-    with pytest.raises(hedgerow.HandlerFailedError, match="'bids' is None, not list: make the field optional"):
-        stored_after(Auction, {"bids": None}, read)
-
-
-def test_unknown_fields_follow_the_items_that_a_constructor_sorts() -> None:
-    bids = [BIDS[0], BIDS[2]]
-    assert tree_after(Account, {"bids": bids}, setting("balance", 1))["bids"] == bids[::-1]
-
-
-def test_a_lost_field_has_one_warning(caplog: pytest.LogCaptureFixture) -> None:
-    def on_message(auction: Auction, data: bytes, _: hedgerow.Step) -> None:
-        auction.bids[int(data)] = Bid(0)
-
-    key = OfflineKey(hedgerow.KeyState(Auction, on_message=on_message), state=json.dumps({"bids": BIDS}))
-    for index in "012":
-        key.send(index)
-    assert caplog.text.count("loses the field") == 1
+@pytest.mark.parametrize("bids", [[Bid(6), Bid(5)], [Bid(5)]])
+def test_a_step_fails_if_nothing_shows_which_twin_has_stayed(bids: list[Bid]) -> None:
+    with pytest.raises(hedgerow.HandlerFailedError, match=r"'bids.0.later' would be lost"):
+        tree_after(Auction, {"bids": BIDS[:2]}, setting("bids", bids))
 
 
 class Wallet(pydantic.BaseModel):
@@ -433,22 +402,10 @@ class Wallet(pydantic.BaseModel):
         return fields | {"balance": fields["credit"]} if "credit" in fields else fields
 
 
-def test_an_unknown_field_that_would_undo_the_step_is_dropped(caplog: pytest.LogCaptureFixture) -> None:
-    assert tree_after(Wallet, {"credit": 10}, setting("visits", 1)) == {"visits": 1, "balance": 10, "credit": 10}
-    assert "loses" not in caplog.text
-    assert tree_after(Wallet, {"credit": 10}, setting("balance", 3)) == {"visits": 0, "balance": 3}
-    assert "loses the field 'credit'" in caplog.text
-
-
-def test_a_deleted_entry_does_not_return_under_its_stored_spelling() -> None:
-    @dataclass
-    class Room:
-        guests: dict[str, int] = field(default_factory=dict)
-
-        def __post_init__(self) -> None:
-            self.guests = {name.lower(): seat for name, seat in self.guests.items()}
-
-    assert tree_after(Room, {"guests": {"Ann": 1}}, lambda room: room.guests.pop("ann")) == {"guests": {}}
+def test_an_old_name_that_the_type_reads_is_removed_if_it_would_undo_the_step() -> None:
+    stored = {"visits": 0, "credit": 10, "later": 1}
+    assert tree_after(Wallet, stored, setting("visits", 1)) == {**stored, "visits": 1, "balance": 10}
+    assert tree_after(Wallet, stored, setting("balance", 3)) == {"visits": 0, "balance": 3, "later": 1}
 
 
 def test_a_type_that_differs_at_each_load_keeps_unknown_fields() -> None:
@@ -460,7 +417,7 @@ def test_a_type_that_differs_at_each_load_keeps_unknown_fields() -> None:
         def __post_init__(self) -> None:
             self.stamp = uuid4().hex
 
-    assert tree_after(Stamped, {"later": 1}, setting("count", 1))["later"] == 1
+    assert tree_after(Stamped, {"count": 0, "stamp": "", "later": 1}, setting("count", 1))["later"] == 1
 
 
 def test_a_large_integer_in_a_float_of_a_model_is_kept_until_a_step_changes_it() -> None:
@@ -474,7 +431,9 @@ def test_a_model_keeps_unknown_fields_and_uses_its_aliases() -> None:
         order.lines.append(Line(unitPrice=3))
         order.paid_at, order._cache = datetime(2030, 1, 2, tzinfo=UTC), 1
 
-    tree = tree_after(Order, {"later": 2**70 + 1, "lines": [{"unitPrice": 2, "later": 1}]}, change)
+    tree = tree_after(
+        Order, {**Order().model_dump(mode="json"), "later": 2**70 + 1, "lines": [{"unitPrice": 2, "later": 1}]}, change
+    )
     assert tree["lines"] == [{"unitPrice": 2, "later": 1}, {"unitPrice": 3}]
     assert (tree["later"], tree["paid_at"]) == (2**70 + 1, "2030-01-02T00:00:00Z")
 

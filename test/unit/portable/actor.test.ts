@@ -32,7 +32,7 @@ const call = (name: string, args: string) => send(`{"method":"${name}","args":${
 
 test("a method gets its arguments as their schemas return them, and replies with JSON", async () => {
   expect(await call("all", '["é",1.5,2,true]')).toEqual({ reply: '["é",1.5,2,true]' });
-  expect(await call("order", '[{"seats":["A"],"other":1}]')).toEqual({
+  expect(await call("order", '[{"seats":["A"],"other":null}]')).toEqual({
     reply: '[{"seats":["A"]},3]',
   });
   expect(await call("slow", '["ok",4]')).toEqual({ reply: "4" });

@@ -92,7 +92,9 @@ test.each(WAYS)(
   "any %s is refused, or arrives, with a warning exactly if it has changed",
   async (way) => {
     const { same, refused, warned } = await checkCalls(way, (json) => json);
-    expect([same > 300, refused > 20, warned > 50]).toEqual([true, true, true]);
+    expect([same > 300, refused > 20]).toEqual([true, true]);
+    // An argument that would change is refused, unless it only loses a null.
+    expect(way === "result" ? warned : refused).toBeGreaterThan(50);
   },
 );
 

@@ -66,18 +66,26 @@ test("an array that its schema would shorten is refused", async () => {
   expect(await failureOf(ownerOf(Pair).call("[1,2,3]"))).toMatchObject({ text });
 });
 
-test.each<[string, ActorParameter, string, string[]]>([
-  ["an object", Options, '{"note":{"lines":["a"]},"giftWrap":true}', ["note"]],
-  ["a second spelling", Options, '{"giftWrap":true,"gift_wrap":true}', ["gift_wrap"]],
-  ["a list", z.array(Options), '[{"note":1},{"note":2,"tag":3}]', ["0.note", "1.tag"]],
-  ["a union", z.union([Card, Cash]), '{"kind":"cash","last4":"1234"}', ["last4"]],
-  ["a copy", z.preprocess((given) => ({ ...(given as object) }), Options), '{"note":1}', ["note"]],
-  ["a map", z.record(z.string(), z.number()), '{"__proto__":1}', ["__proto__"]],
-])("any other field that a schema drops gets one warning: %s", async (_, type, json, fields) => {
-  const { call, got, warnings } = ownerOf(type);
-  for (const _ of [1, 2]) await call(json);
+test.each<[string, ActorParameter, string, string]>([
+  ["an object", Options, '{"note":{"lines":["a"]},"giftWrap":true}', "note"],
+  ["a second spelling", Options, '{"giftWrap":true,"gift_wrap":true}', "gift_wrap"],
+  ["a list", z.array(Options), '[{"note":null},{"tag":3}]', "1.tag"],
+  ["a union", z.union([Card, Cash]), '{"kind":"cash","last4":"1234"}', "last4"],
+  ["a copy", z.preprocess((given) => ({ ...(given as object) }), Options), '{"note":1}', "note"],
+  ["a map", z.record(z.string(), z.number()), '{"__proto__":1}', "__proto__"],
+])("any other field that a schema drops refuses the call: %s", async (_, type, json, field) => {
+  const { call, got } = ownerOf(type);
+  const text = expect.stringContaining(`field "${field}": the schema has no such field: omit it`);
+  for (const _ of [1, 2])
+    expect(await failureOf(call(json))).toMatchObject({ code: "hedgerow.invalid_call", text });
+  expect(got).toEqual([]);
+});
+
+test("an unknown field that is null gets one warning", async () => {
+  const { call, got, warnings } = ownerOf(Options);
+  for (const _ of [1, 2]) await call('{"note":null}');
   const message = expect.stringContaining("argument 1 of take has a field that its schema drops");
-  expect(warnings).toEqual(fields.map((field) => ({ message, prefix: "a/", key: "a/7", field })));
+  expect(warnings).toEqual([{ message, prefix: "a/", key: "a/7", field: "note" }]);
   expect(got).toHaveLength(2);
 });
 

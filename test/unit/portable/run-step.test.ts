@@ -110,7 +110,7 @@ test.each([
 });
 
 test("a stored field named __proto__ is an ordinary field", async () => {
-  const { state } = await setting({ count: 1 })('{"__proto__":{"count":5}}');
+  const { state } = await setting({ count: 1 })('{"count":0,"any":null,"__proto__":{"count":5}}');
   expect(state).toBe('{"count":1,"any":null,"__proto__":{"count":5}}');
 });
 

@@ -1,4 +1,4 @@
-// What a step leaves is what the next one sees, or there is an error or a warning.
+// What a step leaves is what the next one sees, or there is an error.
 import { expect, test } from "bun:test";
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
@@ -11,7 +11,7 @@ type State = Record<string, unknown>;
 
 /** Runs the property. `store` stands between the two steps. Returns the number of each kind of end. */
 async function checkSteps(store: (state: string) => string) {
-  const ends = { kept: 0, failed: 0, warned: 0 };
+  const ends = { kept: 0, failed: 0 };
   const property = fc.asyncProperty(
     objectOf(nested(plain)),
     objectOf(anyValue),
@@ -24,16 +24,13 @@ async function checkSteps(store: (state: string) => string) {
       });
       const read = method((state: State) => void states.push(normalized(state)));
       const version = hasVersion && { version: 2, migrate: () => ({}) };
-      const { send, warnings } = stepsOf({
+      const { send } = stepsOf({
         actors: [actor({ prefix: "a/", initial, methods: { change, read }, ...version })],
       });
       const first = await send('{"method":"change"}').catch((error: unknown) => {
         if (!HedgerowError.is(error, "handler_failed")) throw error;
       });
       if (first === undefined) return void ends.failed++;
-      // The warning of a new field, or of another kind of value, excuses nothing.
-      if (warnings.some(({ message }) => `${message}`.includes("not stored")))
-        return void ends.warned++;
       await send('{"method":"read"}', first.state === undefined ? null : store(first.state));
       ends.kept++;
       return isDeepStrictEqual(states[0], states[1]);
@@ -43,9 +40,9 @@ async function checkSteps(store: (state: string) => string) {
   return ends;
 }
 
-test("for any initial state and change, the next step sees the change, or the first step fails or warns", async () => {
-  const { kept, failed, warned } = await checkSteps((state) => state);
-  expect([kept > 500, failed > 100, warned > 0]).toEqual([true, true, true]);
+test("for any initial state and change, the next step sees the change, or the first step fails", async () => {
+  const { kept, failed } = await checkSteps((state) => state);
+  expect([kept > 500, failed > 100]).toEqual([true, true]);
 });
 
 test.each<[string, (state: string) => string]>([

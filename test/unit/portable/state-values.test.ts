@@ -1,4 +1,4 @@
-// A step stores the fields that it did not change as they were stored, or there is a warning.
+// A step stores the fields that it did not change as they were stored, or it fails.
 import { expect, test } from "bun:test";
 import { actor, type KeyState, method, Rejected } from "../../../src/index.ts";
 import { failureOf } from "../../kit/wait.ts";
@@ -35,12 +35,16 @@ test.each<[string, (state: State) => unknown, string[]]>([
   ],
   ["an entry", (state) => (state.byId.ann = { score: 5 }), ["byId.ann.level"]],
   ["a map and an entry", (state) => (state.byId = { ann: { score: 1 } }), ["byId.ann.level"]],
-])("a step that replaces %s warns once of the field that it loses", async (_, change, fields) => {
-  const { send, warnings } = ownerOf(change);
-  for (const _ of [1, 2]) await send("", STORED);
-  const message = expect.stringContaining("a step has replaced an object, and lost a field");
-  expect(warnings).toEqual(fields.map((field) => ({ message, prefix: "a/", key: "a/7", field })));
-});
+])(
+  "a step that replaces %s fails, and names the field that it would lose",
+  async (_, change, [field]) => {
+    const message = expect.stringContaining(`would lose the field "${field}"`);
+    expect(await failureOf(ownerOf(change).send("", STORED))).toMatchObject({
+      code: "handler_failed",
+      message,
+    });
+  },
+);
 
 test.each<[string, (state: State) => unknown]>([
   ["changes an object in place", (state) => (state.address.city = "Rome")],
@@ -52,7 +56,7 @@ test.each<[string, (state: State) => unknown]>([
   ["puts an element first", (state) => state.items.unshift({ sku: "c" })],
   ["rotates a list", (state) => (state.items = [...state.items.slice(1), { sku: "c" }])],
   ["filters a map", (state) => (state.byId = { bob: state.byId.bob })],
-])("a step that %s gets no warning", async (_, change) => {
+])("a step that %s is stored without a warning", async (_, change) => {
   const { send, warnings } = ownerOf(change);
   expect((await send("", STORED)).state).toBeString();
   expect(warnings).toEqual([]);
@@ -124,7 +128,7 @@ const LIMITED = {
 
 test.each<[string, string[]]>([
   ['{"limits":{"until":null}}', ["limits.perDay"]],
-  ['{"limits":{"per_day":100}}', ["limits.perDay", "limits.until"]],
+  ['{"limits":{}}', ["limits.perDay", "limits.until"]],
   ['{"rules":[{"cents":1},{"days":1},{}]}', ["rules.1.cents"]],
   ['{"limits":{"perDay":null,"until":5},"rules":[]}', []],
   ['{"limits":null}', []],

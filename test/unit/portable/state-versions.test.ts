@@ -80,18 +80,16 @@ test.each<[() => unknown, string]>([
   expect(await failureOf(send("{}", "{}"))).toMatchObject({ code: "handler_failed", message });
 });
 
-test("a keyState warns once of an unknown field, and only beside a missing one", async () => {
+test("a keyState gets no warning for an unknown field, and fails beside a missing one", async () => {
   const { send, warnings } = showsOf();
   await send("{}", '{"takings":1,"optional":1}');
-  for (const _ of [1, 2]) await send("{}", '{"revenue":500}');
-  const message = expect.stringContaining("version and migrate");
-  expect(warnings).toEqual([{ message, prefix: "a/", key: "a/7", field: "revenue" }]);
+  await expect(send("{}", '{"revenue":500}')).rejects.toThrow('the unknown field "revenue"');
+  expect(warnings).toEqual([]);
 });
 
-test("a second rename without a new version gets the warning too", async () => {
-  const { send, warnings } = showsOf(V3);
-  await send("{}", '{"__hedgerow_version":3,"income":500}');
-  expect(warnings).toMatchObject([{ field: "income" }]);
+test("a second rename without a new version fails too", async () => {
+  const step = showsOf(V3).send("{}", '{"__hedgerow_version":3,"income":500}');
+  await expect(step).rejects.toThrow('the unknown field "income"');
 });
 
 test("an actor warns of each unknown field, up to 100", async () => {
@@ -100,6 +98,6 @@ test("an actor warns of each unknown field, up to 100", async () => {
   const { send, warnings } = stepsOf({ actors: [Show] });
   await send('{"method":"read"}', '{"takings":1,"note":"","revenue":1}');
   expect(warnings).toMatchObject([{ field: "revenue" }]);
-  await send('{"method":"read"}', JSON.stringify({ ...Array(500).fill(0) }));
+  await send('{"method":"read"}', JSON.stringify({ takings: 1, ...Array(500).fill(0) }));
   expect(warnings).toHaveLength(100);
 });

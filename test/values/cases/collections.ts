@@ -64,8 +64,6 @@ export const COLLECTIONS: readonly Case[] = [
     value: listOf("1.5"),
     readAs: PAIR,
     ...MISTAKEN,
-    except: { ...MISTAKEN.except, "state to Go": "warns" },
-    changelog: "a list shorter than its array",
   },
   {
     name: "three elements for a pair",
@@ -85,7 +83,6 @@ export const COLLECTIONS: readonly Case[] = [
     value: { Python: "(1.5, 2.5)" },
     arrives: listOf("1.5, 2.5"),
     ways: ["argument", "result"],
-    newIn: ["Python"],
   },
 
   { name: "an empty map", type: MAP, value: EMPTY_MAP },
@@ -113,8 +110,6 @@ export const COLLECTIONS: readonly Case[] = [
     value: mapOf('"7": 1, "07": 2'),
     readAs: forms(null, "dict[int, int]", "map[int]int64"),
     ...MISTAKEN,
-    except: { "state to Go": "warns" },
-    changelog: "two names of one map key",
   },
   {
     name: "a Map",

@@ -31,7 +31,6 @@ export const SCALARS: readonly Case[] = [
       "state to Python": "refused",
       "from Python": "refused",
     },
-    changelog: "surrogate",
   },
   {
     name: "a text that is no UTF-8",
@@ -188,6 +187,5 @@ export const SCALARS: readonly Case[] = [
     value: NULL,
     readAs: INTEGER,
     ...MISTAKEN,
-    except: { ...MISTAKEN.except, "state to Go": "warns" },
   },
 ];

@@ -76,7 +76,6 @@ export const TIMES: readonly Case[] = [
     name: "a duration as a text",
     type: forms("z.iso.duration()", "timedelta", "string"),
     value: { ...all('"PT1M30S"'), Python: "timedelta(seconds=90)" },
-    newIn: ["Python"],
   },
   {
     name: "a duration in nanoseconds",
@@ -89,6 +88,5 @@ export const TIMES: readonly Case[] = [
     value: { Go: "time.Second" },
     readAs: { Python: "timedelta" },
     ...MISTAKEN,
-    newIn: ["Python"],
   },
 ];

@@ -6,7 +6,7 @@ import { actor, attach, connect, Integer, method } from "hedgerow-client";
 import { z } from "zod";
 import * as types from "./types.mjs";
 
-const [url, casesFile, flag] = process.argv.slice(2);
+const [url, casesFile] = process.argv.slice(2);
 const names = { ...types, z, Integer };
 const SCHEMAS = new Map([
   [String, z.string()],
@@ -44,8 +44,6 @@ function verdictOnStored({ value }, type, expected) {
   return seen.issues ? inspect(value) : verdictOn(seen.value, expected);
 }
 
-const declared = (parameters, result, run) =>
-  flag === "--no-result-types" ? method(parameters, run) : method(parameters, result, run);
 const servedElsewhere = () => null;
 
 const [served, called, written, read] = [{}, {}, {}, {}];
@@ -56,7 +54,7 @@ for (const { number, ...texts } of JSON.parse(readFileSync(casesFile, "utf8"))) 
   const field = `c${number}`;
   initial[field] = null;
   if (value) {
-    served[`give${number}`] = declared([], type, value);
+    served[`give${number}`] = method([], type, value);
     called[`take${number}`] = Object.assign(method([type], servedElsewhere), { value });
     written[`write${number}`] = method((state) => {
       state[field] = { value: value() };
@@ -65,7 +63,7 @@ for (const { number, ...texts } of JSON.parse(readFileSync(casesFile, "utf8"))) 
   }
   if (readAs) {
     served[`take${number}`] = method([readAs], (_state, _step, got) => verdictOn(got, arrives));
-    called[`give${number}`] = Object.assign(declared([], readAs, servedElsewhere), { arrives });
+    called[`give${number}`] = Object.assign(method([], readAs, servedElsewhere), { arrives });
     read[`check${number}`] = method([Boolean], (state, _step, replaces) => {
       const verdict = verdictOnStored(state[field], readAs, arrives);
       if (replaces) state[field].value = arrives();

@@ -1,7 +1,7 @@
 package statejson
 
 import (
-	"fmt"
+	"cmp"
 	"reflect"
 	"slices"
 	"time"
@@ -9,32 +9,16 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// Alteration is a value that passes through JSON, but arrives as a slightly different one.
-type Alteration struct {
-	// The path to the value, such as "holds.*.until". A list's elements and a map's entries are "*".
-	Path string
-	// The problem and its fix.
-	Warning string
-}
-
-const (
-	lostZone    = "a time loses its zone in JSON, and keeps only its offset: use UTC, and give the zone's name a field of its own"
-	lostPointer = "a pointer to nil becomes a nil pointer in JSON: point to an empty value, or drop the pointer"
-	lostZero    = "a pointer to a zero value with \"omitzero\" becomes nil in JSON: use \"omitempty\", or drop the pointer"
-	lostEntry   = "two keys of a map have the same JSON, so only one remains: use a string or an integer as the key"
+// The values that JSON would change slightly, so that their receiver would get another value.
+var (
+	lostZone    = misfit{what: "a time that would lose its zone", fix: "use UTC(), and give the zone's name a field of its own"}
+	lostPointer = misfit{what: "a pointer to nil, which would become a nil pointer,", fix: "point to an empty value, or drop the pointer"}
+	lostZero    = misfit{what: `a pointer to a zero value, which "omitzero" would make nil,`, fix: `use "omitempty", or drop the pointer`}
+	lostEntry   = misfit{what: "a map with two keys of the same JSON", fix: "use a string or an integer as the key"}
 )
 
-// Alterations returns the values in a state that JSON would change slightly, with each path and warning once. Encode
-// must have accepted the state, which rules out cycles.
-func (c *Codec[T]) Alterations(state *T) []Alteration {
-	if len(c.suspects) == 0 {
-		return nil
-	}
-	return c.suspects.appendAlterations(nil, reflect.ValueOf(state).Elem(), make([]string, 0, 8))
-}
-
-// suspectTypes is the set of types whose values may be or contain an Alteration, such as a struct with a time.Time.
-// appendAlterations skips the values of all other types, to save time.
+// suspectTypes is the set of types whose values may be or contain one that JSON alters, such as a struct with a
+// time.Time. find skips the values of all other types, to save time.
 type suspectTypes map[reflect.Type]bool
 
 func suspectTypesOf(state reflect.Type) suspectTypes {
@@ -81,57 +65,53 @@ func partsOf(t reflect.Type) (parts []reflect.Type) {
 	return parts
 }
 
-// appendAlterations adds the alterations in v, which must have no cycle, to found. names is the path from the state
-// to v.
-func (s suspectTypes) appendAlterations(found []Alteration, v reflect.Value, names []string) []Alteration {
-	if !v.IsValid() || !s[v.Type()] {
+// check fails for a value that JSON would alter. The value must have no cycle.
+func (s suspectTypes) check(v reflect.Value) error {
+	if found := s.find(v); found != nil {
 		return found
 	}
-	if warning := alterationOf(v); warning != "" {
-		found = appendOnce(found, names, warning)
+	return nil
+}
+
+// find returns the first altered value in v, or nil. In its path, a list's elements and a map's entries are "*".
+func (s suspectTypes) find(v reflect.Value) *misfit {
+	if !v.IsValid() || !s[v.Type()] {
+		return nil
+	}
+	if found := alterationOf(v); found != nil {
+		return found
 	}
 	switch t := v.Type(); {
 	case t == timeType:
 	case t.Kind() == reflect.Pointer:
-		return s.appendAlterations(found, v.Elem(), names)
+		return s.find(v.Elem())
 	case convertsItself(t):
 		// A struct may have inherited its marshaler from an embedded value, such as a time.Time. Search that value only
 		// if the struct has exactly the same JSON. Otherwise the struct has its own marshaler, which may store what the
 		// embedded one loses.
 		if embedded, embeds := embeddedEncoder(t); embeds && haveSameEncoding(v, v.FieldByIndex(embedded.Index)) {
-			return s.appendAlterations(found, v.FieldByIndex(embedded.Index), names)
+			return s.find(v.FieldByIndex(embedded.Index))
 		}
 	case t.Kind() == reflect.Struct:
 		for _, f := range fieldsOf(t).stored {
 			if f.omitsPointerIn(v) {
-				found = appendOnce(found, append(names, f.name), lostZero)
+				return lostZero.copied().under(f.name)
 			}
-			found = s.appendAlterations(found, f.in(v), append(names, f.name))
+			if found := s.find(f.in(v)); found != nil {
+				return found.under(f.name)
+			}
 		}
 	default:
-		names = append(names, "*")
 		for key, element := range v.Seq2() {
-			found = s.appendAlterations(s.appendAlterations(found, key, names), element, names)
+			if found := cmp.Or(s.find(key), s.find(element)); found != nil {
+				return found.under("*")
+			}
 		}
 	}
-	return found
+	return nil
 }
 
-func appendOnce(found []Alteration, names []string, warning string) []Alteration {
-	if alteration := (Alteration{pathOfNames(names), warning}); !slices.Contains(found, alteration) {
-		return append(found, alteration)
-	}
-	return found
-}
-
-// pathOfNames joins the names with dots. It skips empty names, which belong to maps that JSON inlines into their struct
-// (field.isRest).
-func pathOfNames(names []string) (path string) {
-	for _, name := range names {
-		path = joinPath(path, name)
-	}
-	return fmt.Sprintf("%.*s", maxPathLength, path)
-}
+func (m misfit) copied() *misfit { return &m }
 
 // zeroChecker has the method that encoding/json calls for "omitzero". If it returns true, even a pointer that is not
 // nil is omitted.
@@ -165,19 +145,19 @@ func mayBeAltered(t reflect.Type) bool {
 	return false
 }
 
-// alterationOf returns the warning if JSON alters v itself, and otherwise "". It does not look at v's fields or
+// alterationOf returns the error if JSON alters v itself, and otherwise nil. It does not look at v's fields or
 // elements.
-func alterationOf(v reflect.Value) string {
+func alterationOf(v reflect.Value) *misfit {
 	switch {
 	case !v.CanInterface():
 	case v.Type() == timeType && losesZone(v.Interface().(time.Time)):
-		return lostZone
+		return lostZone.copied()
 	case v.Kind() == reflect.Pointer && !v.IsNil() && v.Elem().IsZero() && mayBeAltered(v.Type()):
-		return lostPointer
+		return lostPointer.copied()
 	case v.Kind() == reflect.Map && mayBeAltered(v.Type()) && hasKeysOfOneText(v):
-		return lostEntry
+		return lostEntry.copied()
 	}
-	return ""
+	return nil
 }
 
 // losesZone reports whether a time returns from JSON in another zone. RFC 3339 keeps only an offset in hours and

@@ -24,6 +24,9 @@ func EncodeCall(method string, args []string) []byte {
 // ParseCall returns the method and the arguments in a message of [EncodeCall]. Its error's text is meant to follow the
 // words "the message".
 func ParseCall(message []byte) (method string, args []Raw, err error) {
+	if isTooDeep(message, callLevels) {
+		return "", nil, ErrTooDeep
+	}
 	call := parseValid(message)
 	if !call.isObject() {
 		return "", nil, errors.New("is no JSON object in UTF-8")
@@ -53,6 +56,9 @@ func isNamedArgs(member *node) bool { return strings.EqualFold(member.name, "arg
 func ParseReply(reply []byte) (Raw, error) {
 	if len(reply) == 0 {
 		return Null(), nil
+	}
+	if isTooDeep(reply, 0) {
+		return Raw{}, ErrTooDeep
 	}
 	value := parseValid(reply)
 	if value == nil {

@@ -17,9 +17,6 @@ import (
 	"unicode/utf8"
 )
 
-// Maximum depth that encoding/json decodes. Its encoder has no limit.
-const maxDecodedDepth = 10_000
-
 // Codec converts the states of one type. It is safe for concurrent use.
 type Codec[T any] struct {
 	traits   traits
@@ -31,11 +28,14 @@ type Codec[T any] struct {
 	// The fields that have an initial value, and that encoding/json may omit, as with "omitempty". They are always
 	// written. Otherwise a field that a step sets to zero would be absent, and get its initial value again.
 	explicit []field
+	// The names of the stored fields that T no longer has on purpose.
+	dropped []string
 }
 
-// New returns the codec for the type of an initial state. It fails if JSON cannot store that type or value.
-func New[T any](initial T) (*Codec[T], error) {
-	c, t := &Codec[T]{}, reflect.TypeFor[T]()
+// New returns the codec for the type of an initial state. It fails if JSON cannot store that type or value. dropped has
+// the names of the fields that the type no longer has on purpose.
+func New[T any](initial T, dropped ...string) (*Codec[T], error) {
+	c, t := &Codec[T]{dropped: slices.Clone(dropped)}, reflect.TypeFor[T]()
 	if t.Kind() != reflect.Struct && t.Kind() != reflect.Map {
 		return nil, fmt.Errorf("has the type %v: use a struct or a map", t)
 	}
@@ -49,6 +49,7 @@ func New[T any](initial T) (*Codec[T], error) {
 	if hasFields && fieldsOf(t).byName[versionField] != nil {
 		return nil, errOwnVersion
 	}
+	c.suspects = suspectTypesOf(t)
 	text, err := c.Encode(&initial)
 	if err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func New[T any](initial T) (*Codec[T], error) {
 		isEntry := func(member *node) bool { return hasFields && fieldsOf(t).byName[member.name] == nil }
 		c.defaults = slices.DeleteFunc(parse(text).members, isEntry)
 	}
-	c.initial, c.suspects = text, suspectTypesOf(t)
+	c.initial = text
 	return c, c.checkDecodes(text)
 }
 
@@ -93,10 +94,15 @@ func (c *Codec[T]) Encode(state *T) (string, error) {
 			return "", found
 		}
 	}
-	if hasVersionField(text) {
+	switch {
+	case err != nil:
+		return "", err
+	case hasVersionField(text):
 		return "", errOwnVersion
+	case isTooDeep(text, 0):
+		return "", ErrTooDeep
 	}
-	return text, err
+	return text, c.suspects.check(reflect.ValueOf(state).Elem())
 }
 
 // needsSearch reports whether a value must be searched for parts that JSON would not restore. text and err are the
@@ -104,8 +110,7 @@ func (c *Codec[T]) Encode(state *T) (string, error) {
 func (r traits) needsSearch(text string, err error) bool {
 	// encoding/json silently writes U+FFFD for invalid UTF-8, so that character may be the sign of a changed string.
 	mayBeReplaced := strings.Contains(text, `\ufffd`) || strings.Contains(text, "\ufffd")
-	isTooDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxDecodedDepth && !json.Valid([]byte(text))
-	return err != nil || mayBeReplaced || isTooDeep || r.hasAny || r.hasUnstored
+	return err != nil || mayBeReplaced || r.hasAny || r.hasUnstored
 }
 
 // marshal is like Encode, but does not search the state for values that JSON would drop or change.

@@ -4,9 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 )
 
 const absentNestedField = "a stored state lacks a nested field, which does not get its value from Initial: declare Version and Migrate"
+
+// maxProbedNames limits the unknown fields for which a step finds out whether the type reads them. Each costs a decoding.
+const maxProbedNames = 100
 
 var errNoObject = errors.New("is no JSON object: " + storedFix)
 
@@ -64,20 +68,23 @@ func (l *Loaded[T]) CompareWith(second Loaded[T]) (varies bool) {
 	return l.varies
 }
 
-// Undeclared returns the paths of the stored fields that the type lacks, in the form of [Change.Lost].
+// Undeclared returns the paths of the stored fields that the type lacks and has not dropped, such as
+// "moves.*.time".
 func (l Loaded[T]) Undeclared() []string {
 	if l.stored == nil {
 		return nil
 	}
-	return appendUndeclared(nil, l.stored, "")
+	return appendUndeclared(nil, l.codec.dropped, l.stored, "")
 }
 
 // Misreadings returns the stored values that decoding has changed, such as a null that became 0. They stay stored as
 // they are until a step changes them. It also returns the nested fields that the stored state lacks, and that were
 // loaded as zero although the initial state has another value for them.
-func (l Loaded[T]) Misreadings() []Alteration {
+//
+// unfit is not nil if a step must not run with one of these values, such as the 0 for a null.
+func (l Loaded[T]) Misreadings() (found []Alteration, unfit error) {
 	if l.stored == nil {
-		return nil
+		return nil, nil
 	}
 	received := reception{role: storedState}
 	// For a stored state, check only notes alterations, and always returns nil.
@@ -86,7 +93,10 @@ func (l Loaded[T]) Misreadings() []Alteration {
 	for _, initial := range l.codec.defaults {
 		found = appendAbsent(found, l.stored.member(initial.name), loaded.member(initial.name), initial, []string{initial.name})
 	}
-	return found
+	if received.unfit != nil {
+		return found, received.unfit
+	}
+	return found, nil
 }
 
 // appendAbsent adds a warning for each nested field that the stored state lacks, and that was loaded with another value
@@ -107,42 +117,49 @@ func appendAbsent(found []Alteration, stored, loaded, initial *node, names []str
 	return found
 }
 
-// Change is the result of a step that has changed its state.
-type Change struct {
-	// The JSON to store.
-	Text string
-	// Paths of the stored fields that the type lacks, and that Text no longer has, such as "moves.*.time".
-	Lost []string
-	// Paths of the stored values that Text replaces with what the Go type has made of them: a null with the zero value,
-	// or a number with one of fewer digits.
-	Rounded []string
-}
-
-// Change returns the JSON to store, or nil if the step has not changed State. It fails if decoding that JSON would not
-// restore State.
-func (l Loaded[T]) Change() (*Change, error) {
+// Change returns the JSON to store, or "" if the step has not changed State. It fails if decoding that JSON would not
+// restore State, or if a stored value would be lost by accident.
+func (l Loaded[T]) Change() (string, error) {
 	after, err := l.codec.Encode(l.State)
 	if err != nil || after == l.before && !l.varies {
-		return nil, err
+		return "", err
 	}
 	if l.codec.traits.mayNotDecode {
 		if err := l.codec.checkDecodes(after); err != nil {
-			return nil, err
+			return "", err
 		}
 	}
 	if l.stored == nil {
-		return &Change{Text: after}, nil
+		return after, nil
 	}
-	var m merger
-	before := parse(l.before)
-	merged := m.merge(l.stored, before, parse(after), "")
-	if merged != after && !l.codec.loadsAs(merged, after) {
-		// The merge has kept a stored field that T lacks, and that would undo the step's change at the next load, as
-		// when UnmarshalJSON still reads a field's old name. So the state is stored without the fields that T lacks.
-		m.noteLost(l.stored, before, "")
-		merged = after
+	merged, err := mergeState(l.stored, parse(l.before), parse(after), reflect.TypeFor[T](), l.codec.dropped)
+	if err != nil || merged == after || l.codec.loadsAs(merged, after) {
+		return merged, err
 	}
-	return &Change{Text: merged, Lost: m.lost(), Rounded: m.rounded}, nil
+	return l.codec.withoutReadFields(parse(merged), parse(after))
+}
+
+// withoutReadFields removes the kept fields that would undo the step's change at the next load. The type still reads
+// such a field, as UnmarshalJSON may read an old name. So its value is in the state under the new name, and is not lost.
+func (c *Codec[T]) withoutReadFields(merged, after *node) (string, error) {
+	var names, read []string
+	withOnly(merged, after, func(name string) bool {
+		if len(names) < maxProbedNames && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+		return false
+	})
+	for _, probed := range names {
+		if !c.loadsAs(withOnly(merged, after, func(name string) bool { return name == probed }), after.text) {
+			read = append(read, probed)
+		}
+	}
+	isKept := func(name string) bool { return !slices.Contains(read, name) && !slices.Contains(c.dropped, name) }
+	if text := withOnly(merged, after, isKept); c.loadsAs(text, after.text) {
+		return text, nil
+	}
+	const fix = "remove them with Migrate, or list their names in DroppedFields"
+	return "", fmt.Errorf("would be undone by the stored fields %.200q, which its type lacks: %s", names[:min(len(names), 5)], fix)
 }
 
 // loadsAs reports whether the JSON texts text and encoding load as the same state. encoding comes from [Codec.Encode].

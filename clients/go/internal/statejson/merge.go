@@ -3,27 +3,62 @@ package statejson
 import (
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // merger applies the changes of a handler's call (a step) to the stored JSON, and keeps the rest of that JSON, such as
 // fields that the Go type lacks. Its methods take three forms of one value: stored is the stored JSON, and before and
 // after are the Go value's encodings before and after the step.
-type merger struct{ losses }
+type merger struct {
+	losses
+	// The stored JSON of the objects that the step has moved to another list, map or field.
+	moved map[typedText]string
+}
+
+// mergeState returns the JSON to store for a state of this type. It fails if the step would lose a stored value by
+// accident.
+func mergeState(stored, before, after *node, t reflect.Type, dropped []string) (string, error) {
+	m := merger{losses: losses{dropped: dropped}}
+	merged := m.merge(stored, before, after, "")
+	if len(m.removed) > 0 {
+		// The new state is an encoding of its type, so it fits. The call only sets the types in after.
+		_, _ = byExactName.bind(after, t)
+		if moved := m.findMoved(); len(moved) > 0 {
+			merged = (&merger{moved: moved}).merge(stored, before, after, "")
+		}
+	}
+	if m.first != nil {
+		return "", m.first
+	}
+	return merged, nil
+}
 
 // merge returns the JSON to store for one value. before is nil if the encoding before the step omitted the value.
 func (m *merger) merge(stored, before, after *node, path string) string {
 	switch {
 	case before != nil && before.text == after.text:
 		return stored.text
-	case stored.isObject() && after.isObject():
-		m.changed = append(m.changed, after.text)
+	case stored.isObject() && after.isObject() && (path == "" || !marksOf(stored).hasOtherID(marksOf(after))):
+		m.changed = append(m.changed, after)
 		return m.mergeObjects(stored, before, after, path)
 	case stored.isList() && before.isList() && after.isList() && len(stored.elements) <= len(before.elements):
 		return m.mergeLists(stored.elements, before.elements, after.elements, joinPath(path, "*"))
 	}
-	m.noteRemoved(stored, before, path)
-	m.noteAdded(after)
-	return after.text
+	m.noteRemoved(removal{stored, before, path, nil})
+	return m.add(after)
+}
+
+// add returns the JSON to store for a value that has no stored form in its own place.
+func (m *merger) add(after *node) string {
+	if m.moved == nil {
+		m.added = append(m.added, after)
+		return after.text
+	}
+	if stored, found := m.moved[typedTextOf(after.typ, after.text)]; found {
+		return stored
+	}
+	return after.rebuilt(func(_ int, part *node) string { return m.add(part) })
 }
 
 // mergeObjects merges the members of after with their stored forms, and keeps the stored members that the type lacks.
@@ -34,8 +69,7 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 		if old := stored.member(member.name); old != nil {
 			members = append(members, old.withText(m.merge(old, before.member(member.name), member, pathOf(old, path))))
 		} else {
-			m.noteAdded(member)
-			members = append(members, member.withText(member.text))
+			members = append(members, member.withText(m.add(member)))
 		}
 	}
 	for _, old := range stored.members {
@@ -51,14 +85,14 @@ func (m *merger) mergeObjects(stored, before, after *node, path string) string {
 				members = append(members, old.withText(rest))
 			}
 		default:
-			m.noteRemoved(old, seen, pathOf(old, path))
+			m.noteRemoved(removal{old, seen, pathOf(old, path), nil})
 		}
 	}
 	return objectOf(members)
 }
 
 // mergeLists gives each unchanged element its stored text, even if it has moved within the list. A changed element
-// cannot be told from a new one, so it loses the stored fields that its Go type lacks.
+// is merged with its stored form if its marks show which that is.
 func (m *merger) mergeLists(stored, before, after []*node, path string) string {
 	origins := originsOf(before, after)
 	if isChangedInPlace(origins, before, after) {
@@ -70,26 +104,117 @@ func (m *merger) mergeLists(stored, before, after []*node, path string) string {
 	} else {
 		forgetAmbiguous(origins, stored, before, after)
 	}
-	elements, isKept := make([]string, len(after)), make([]bool, len(before))
+	m.pairChanged(origins, stored, before, after, path)
+	elements := make([]string, len(after))
 	for i, element := range after {
-		elements[i] = element.text
-		if origin := origins[i]; origin >= 0 && origin < len(stored) && (element.isObject() || element.isList() || stored[origin].typ != nil) {
-			elements[i], isKept[origin] = stored[origin].text, true
-		} else if origin < 0 {
-			m.noteAdded(element)
-		}
-	}
-	hasNew := slices.Contains(origins, -1)
-	for i := range stored {
-		switch {
-		case isKept[i]:
-		case hasNew: // one of the new elements may be this element after a change
-			m.noteLost(stored[i], before[i], path)
+		switch origin := origins[i]; {
+		case origin < 0 || origin >= len(stored):
+			elements[i] = m.add(element)
+		case element.isObject() || element.isList() || stored[origin].typ != nil:
+			elements[i] = m.merge(stored[origin], before[origin], element, path)
 		default:
-			m.noteRemoved(stored[i], before[i], path)
+			elements[i] = element.text
 		}
 	}
 	return listOf(elements)
+}
+
+// unpaired is an element that a step has removed from a list, or added to it. A changed element looks like both.
+type unpaired struct {
+	*node
+	marks
+	index int
+	// The number of elements before it that the list has both before and after the step.
+	gap int
+}
+
+func unpairedIn(elements []*node, isPaired func(index int) bool) (found []unpaired) {
+	for i, element := range elements {
+		if !isPaired(i) {
+			found = append(found, unpaired{element, marksOf(element), i, i - len(found)})
+		}
+	}
+	return found
+}
+
+// identity is equal for an element before and after a change: its id, or else its place and its texts. It is "" if
+// nothing shows which element this is.
+func (u unpaired) identity() string {
+	if u.id == "" && (u.isList() || len(u.texts) > 0) {
+		return "@" + strconv.Itoa(u.gap) + strings.Join(u.texts, ",")
+	}
+	return u.id
+}
+
+// pairChanged sets the origins of the changed elements. It notes a loss if a new element has taken the place of a stored
+// one, and may or may not be that element after a change.
+func (m *merger) pairChanged(origins []int, stored, before, after []*node, path string) {
+	isKept := make([]bool, len(before))
+	var kept []*node
+	for _, origin := range origins {
+		if origin >= 0 {
+			isKept[origin], kept = true, append(kept, before[origin])
+		}
+	}
+	removed := unpairedIn(before[:len(stored)], func(i int) bool { return isKept[i] })
+	if len(removed) == 0 {
+		return
+	}
+	added := unpairedIn(after, func(i int) bool { return origins[i] >= 0 })
+	byIdentity := map[string][]int{}
+	for i, old := range removed {
+		if marksOf(stored[old.index]).id == "" {
+			// The type's decoder has made up the id, so a second load has another one.
+			old.id, removed[i].id = "", ""
+		}
+		if identity := old.identity(); identity != "" {
+			byIdentity[identity] = append(byIdentity[identity], old.index)
+		}
+	}
+	for _, element := range added {
+		alike := byIdentity[element.identity()]
+		if len(before) == len(after) && slices.Contains(alike, element.index) {
+			alike = []int{element.index}
+		}
+		if len(alike) == 1 && !isKept[alike[0]] {
+			origins[element.index], isKept[alike[0]] = alike[0], true
+		}
+	}
+	common := commonMarks(kept)
+	for _, old := range removed {
+		if isKept[old.index] || stored[old.index].text == old.text {
+			continue
+		}
+		mayReplace := func(element unpaired) bool {
+			isInItsPlace := old.gap == element.gap && !old.hasOtherID(element.marks) && (old.isObject() || old.isList())
+			return origins[element.index] < 0 && (isInItsPlace || old.text == element.text)
+		}
+		if slices.ContainsFunc(added, mayReplace) {
+			m.noteLost(stored[old.index], old.node, path)
+		} else {
+			m.noteRemoved(removal{stored[old.index], old.node, path, common})
+		}
+	}
+}
+
+// withOnly returns the JSON of after, with the scalars of merged, and with those of its further members that isKept
+// accepts.
+func withOnly(merged, after *node, isKept func(name string) bool) string {
+	switch {
+	case merged.isList() && after.isList() && len(merged.elements) == len(after.elements):
+		return after.rebuilt(func(i int, element *node) string { return withOnly(merged.elements[i], element, isKept) })
+	case merged.isObject() && after.isObject():
+		text := after.rebuilt(func(_ int, member *node) string { return withOnly(merged.member(member.name), member, isKept) })
+		for _, member := range merged.members {
+			if after.member(member.name) == nil && isKept(member.name) {
+				text = withMember(text, member.withText(member.text))
+			}
+		}
+		return text
+	case merged == nil || merged.isList() || merged.isObject() || after.isList() || after.isObject():
+		return after.text
+	}
+	return merged.text
 }
 
 // originsOf returns for each element of after its origin: the index of an equal element in before, or -1. It uses each

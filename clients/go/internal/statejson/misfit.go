@@ -13,7 +13,8 @@ import (
 const (
 	// Maximum characters of a field's path in an error. The keys of a map may be long.
 	maxPathLength = 100
-	// Maximum depth of a value. It ends the search in a value that contains itself.
+	// Maximum depth of the search, in which a pointer and an interface count too. It ends the search in a value that
+	// contains itself.
 	maxDepth = 1000
 
 	droppedValue = "a value that JSON would drop"
@@ -73,7 +74,7 @@ type search struct {
 // find returns the first value that JSON would refuse, drop or change, or nil.
 func (s search) find(v reflect.Value) *misfit {
 	if s.depth++; s.depth > maxDepth {
-		return &misfit{what: fmt.Sprintf("a cycle, or more than %d levels,", maxDepth), fix: "refer to other values by their ids"}
+		return &misfit{what: fmt.Sprintf("a cycle, or more than the limit of %d levels,", maxLevels), fix: "refer to other values by their ids"}
 	}
 	if !v.IsValid() {
 		return nil

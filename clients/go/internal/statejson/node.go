@@ -158,6 +158,21 @@ func withoutPointers(t reflect.Type) reflect.Type {
 // withText returns the JSON of this member, "name":value, with text as its value.
 func (n *node) withText(text string) string { return n.quotedName + ":" + text }
 
+// rebuilt returns the JSON of this value, with the result of textOf for each of its members or elements.
+func (n *node) rebuilt(textOf func(index int, part *node) string) string {
+	var parts []string
+	for i, member := range n.members {
+		parts = append(parts, member.withText(textOf(i, member)))
+	}
+	for i, element := range n.elements {
+		parts = append(parts, textOf(i, element))
+	}
+	if len(parts) == 0 {
+		return n.text
+	}
+	return n.text[:1] + strings.Join(parts, ",") + n.text[len(n.text)-1:]
+}
+
 func objectOf(members []string) string { return "{" + strings.Join(members, ",") + "}" }
 
 func listOf(elements []string) string { return "[" + strings.Join(elements, ",") + "]" }

@@ -10,9 +10,9 @@ import (
 )
 
 // Role says whether a received value is an argument, a result or a stored state. That decides what happens to a
-// suspicious part, such as a misspelled field. An argument is refused, since its method has not run yet. A result gets
-// a warning, since the method's changes are already stored. A state gets only warnings, since an error would fail every
-// call of its key.
+// suspicious part, such as an unknown field. An argument is refused, since its method has not run yet. A result gets
+// a warning, since the method's changes are already stored. A state fails its step only for a value that does
+// not fit its type, since an error stops every call of its key.
 type Role int
 
 const (
@@ -22,8 +22,11 @@ const (
 )
 
 const (
+	optionalFix = "send it, or make it optional with a pointer, omitempty or omitzero"
+	unknownFix  = "omit it, add it to the type, or give the type the method IgnoreUnknownFields()"
+
 	droppedField = "a received value has a field that its type lacks, so the field is dropped: add it to the type, or correct its name"
-	missingField = "a received value lacks a field, so the field is zero: send it, or make it optional with a pointer, omitempty or omitzero"
+	missingField = "a received value lacks a field, so the field is zero: " + optionalFix
 	lostDigits   = "a received number has more digits than its type holds, so it is rounded: use float64 or json.Number"
 	lostHalfPair = "a received string has half of a surrogate pair, which becomes U+FFFD: send whole characters"
 	misreadValue = "a stored state has a value that its type reads as another, such as null for a number or too short a list: correct the type or the state"
@@ -32,11 +35,44 @@ const (
 	maxAlterations = 100
 )
 
+// Alteration is a part of a received or stored value that its Go type reads as a slightly different one.
+type Alteration struct {
+	// The path to the value, such as "holds.*.until". A list's elements and a map's entries are "*".
+	Path string
+	// The problem and its fix.
+	Warning string
+}
+
+func appendOnce(found []Alteration, names []string, warning string) []Alteration {
+	if alteration := (Alteration{pathOfNames(names), warning}); !slices.Contains(found, alteration) {
+		return append(found, alteration)
+	}
+	return found
+}
+
+// pathOfNames joins the names with dots. It skips empty names, which belong to maps that JSON inlines into their struct
+// (field.isRest).
+func pathOfNames(names []string) (path string) {
+	for _, name := range names {
+		path = joinPath(path, name)
+	}
+	return fmt.Sprintf("%.*s", maxPathLength, path)
+}
+
+// unknownFieldIgnorer is a struct that takes fields that it lacks, as an argument or a result.
+type unknownFieldIgnorer interface{ IgnoreUnknownFields() }
+
+func ignoresUnknownFields(t reflect.Type) bool {
+	return reflect.PointerTo(withoutPointers(t)).Implements(reflect.TypeFor[unknownFieldIgnorer]())
+}
+
 // reception finds what encoding/json would silently change in a received value, such as null for a number. binding.bind
 // must have set the Go types in the value's nodes.
 type reception struct {
 	role        Role
 	alterations []Alteration
+	// For a stored state: the first value that does not fit its type.
+	unfit *misfit
 }
 
 // check returns the first reason to refuse the value, or nil, and adds lesser problems to r.alterations. names is the
@@ -44,6 +80,8 @@ type reception struct {
 func (r *reception) check(n *node, names []string) *misfit {
 	t := withoutPointers(n.typ)
 	switch {
+	case r.role == storedState && n.text == "null" && mayStoreNull(n):
+		return nil
 	case n.unquoted() == "null" && !takesNull(n.typ):
 		return r.refuse(names, fmt.Sprintf("null, which does not fit the type %v,", n.typ))
 	case !n.hasBoundParts:
@@ -66,14 +104,14 @@ func (r *reception) check(n *node, names []string) *misfit {
 		}
 	}
 	if t.Kind() == reflect.Struct && r.role != storedState { // a state may have been stored before the type got a field
-		r.noteMissingFields(n, fieldsOf(t), names)
+		return r.checkMissingFields(n, fieldsOf(t), names)
 	}
 	return nil
 }
 
-// noteMissingFields notes each required field that the object lacks. It skips one that is only misspelled, since the
-// misspelled member gets its own warning.
-func (r *reception) noteMissingFields(object *node, fields *structFields, names []string) {
+// checkMissingFields refuses an argument that lacks a required field, and notes each one that a result lacks. It skips a
+// field that is only misspelled, since the misspelled member gets its own warning.
+func (r *reception) checkMissingFields(object *node, fields *structFields, names []string) *misfit {
 	for i := range fields.stored {
 		f := &fields.stored[i]
 		if f.mayBeAbsent() || object.member(f.name) != nil {
@@ -81,18 +119,31 @@ func (r *reception) noteMissingFields(object *node, fields *structFields, names 
 		}
 		isOfField := func(member *node) bool { return member.field == f }
 		isMisspelled := func(member *node) bool { return member.field == nil && isSpellingOf(member.name, f) }
-		if !slices.ContainsFunc(object.members, isOfField) && !slices.ContainsFunc(object.members, isMisspelled) {
-			r.note(append(names, f.name), missingField)
+		if slices.ContainsFunc(object.members, isOfField) || slices.ContainsFunc(object.members, isMisspelled) {
+			continue
 		}
+		if r.role == Argument {
+			return &misfit{path: f.name, what: "no value", fix: optionalFix}
+		}
+		r.note(append(names, f.name), missingField)
 	}
+	return nil
 }
 
 func (r *reception) refuse(names []string, what string) *misfit {
 	if r.role != storedState {
 		return &misfit{what: what}
 	}
-	r.note(names, misreadValue)
+	if r.note(names, misreadValue); r.unfit == nil {
+		r.unfit = &misfit{pathOfNames(names), what, "correct the type, or " + storedFix}
+	}
 	return nil
+}
+
+// mayStoreNull reports whether the type's own state may have null here: for a field behind an embedded pointer that is
+// nil, or for a type with its own JSON methods.
+func mayStoreNull(n *node) bool {
+	return n.field != nil && n.field.isBehindPointer || n.typ != timeType && convertsItself(n.typ)
 }
 
 func (r *reception) checkMember(object, member *node, names []string) *misfit {
@@ -110,7 +161,12 @@ func (r *reception) checkMember(object, member *node, names []string) *misfit {
 			return &misfit{what: fmt.Sprintf("another spelling of %q", meant.name), fix: "spell both alike, in Go with a tag"}
 		}
 	}
-	if r.role != storedState { // a state's unknown fields are not dropped: they stay in the stored JSON
+	switch {
+	case r.role == storedState: // a state's unknown fields are not dropped: they stay in the stored JSON
+	case ignoresUnknownFields(object.typ):
+	case r.role == Argument && member.text != "null": // null has no value to lose, and stands for an unused new field
+		return &misfit{what: "a value that its type lacks", fix: unknownFix}
+	default:
 		r.note(append(names, member.name), droppedField)
 	}
 	return nil

@@ -74,21 +74,12 @@ func (v *Value[T]) Encode(value T) (string, error) {
 		return "", fmt.Errorf("cannot be encoded (%w): give a value that JSON can hold", err)
 	case !utf8.ValidString(text):
 		return "", errors.New("has JSON that is not UTF-8: give binary data as []byte")
+	case isTooDeep(text, 0):
+		return "", ErrTooDeep
 	case text == "null" && v.empty != "":
 		return v.empty, nil
 	}
-	return text, nil
-}
-
-// Alterations returns the parts of a value that JSON would change slightly, with each path and warning once. Encode
-// must have accepted the value, which rules out cycles.
-func (v *Value[T]) Alterations(value T) []Alteration {
-	if len(v.suspects) == 0 {
-		return nil
-	}
-	// Taking the address of value itself would move it to the heap, even in calls that return above.
-	addressable := value
-	return v.suspects.appendAlterations(nil, reflect.ValueOf(&addressable).Elem(), make([]string, 0, 8))
+	return text, v.suspects.check(reflect.ValueOf(&addressable).Elem())
 }
 
 // Decode converts an argument or a reply. The type must have no [Value.Problem].

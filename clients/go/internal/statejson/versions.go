@@ -62,6 +62,9 @@ func (v Versions) Migrates(stored string) bool {
 
 // Upgrade returns a stored state as the JSON of the current version.
 func (v Versions) Upgrade(stored string) (string, error) {
+	if isTooDeep(stored, 0) {
+		return "", fmt.Errorf("%w, and %s", ErrTooDeep, storedFix)
+	}
 	text, version := splitVersion(stored)
 	switch current := max(v.Current, 1); {
 	case version == current:

@@ -116,7 +116,9 @@ func findForeignViolation[T any](t *testing.T, value T, random *rand.Rand) strin
 		case err != nil:
 			_, path, _ := strings.Cut(err.Error(), "in the field ")
 			path, _ = strconv.QuotedPrefix(path) // empty without a field
-			outcome, holds = "foreign error", (strings.Contains(path, field) || len(path) >= maxPathLength) && e.JSON() == nil
+			// If a renamed field is null, the error names the field that is now missing.
+			isMissing := field == "other" && strings.Contains(err.Error(), "has no value")
+			outcome, holds = "foreign error", (strings.Contains(path, field) || isMissing || len(path) >= maxPathLength) && e.JSON() == nil
 		case e.logged.Len() > 0:
 			_, path, _ := strings.Cut(e.logged.String(), " field=")
 			outcome, holds = "foreign warning", strings.Contains(path, field)

@@ -60,11 +60,12 @@ func findViolation[T any](t *testing.T, seed uint64) string {
 			handlers.Version, handlers.Migrate = 2, func(state map[string]any, _ int) (map[string]any, error) { return state, nil }
 		}
 		if run&4 != 0 {
+			handlers.DroppedFields = []string{"unknown"}
 			options = append(options, hedgerowtest.State(json.RawMessage(`{"unknown":1}`)))
 		}
 		key := hedgerowtest.NewOfflineKey(t, handlers, options...)
 		for left := describe(reflect.ValueOf(handlers.Initial)); valueSeed%10 < 4; left = describe(reflect.ValueOf(randomValue[T](valueSeed))) {
-			isWarned := strings.Count(logged.String(), "\n") > strings.Count(logged.String(), "field=unknown")
+			isWarned := strings.Count(logged.String(), "\n") > 0
 			valueSeed, seen = valueSeed+1, "nothing"
 			_, err := key.Send(nil)
 			if seen == left {

@@ -65,6 +65,7 @@ from ._types import (
 )
 
 if TYPE_CHECKING:
+    from ._actors.argument_types import ignore_unknown_fields
     from ._actors.decorators import Method, actor, method
     from ._actors.handles import ActorHandle, AsyncActorHandle
     from ._actors.listing import ListedActor
@@ -143,6 +144,7 @@ else:
         "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
         "connect_async": "._async_cluster",
+        "ignore_unknown_fields": "._actors.argument_types",
         "method": "._actors.decorators",
         "queue_function_name": "._actors.queued_call",
         "queued_call": "._actors.queued_call",
@@ -260,6 +262,7 @@ __all__ = [
     "attach_async",
     "connect",
     "connect_async",
+    "ignore_unknown_fields",
     "method",
     "queue_function_name",
     "queued_call",

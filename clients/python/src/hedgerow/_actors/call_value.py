@@ -13,13 +13,14 @@ from .._states.json_text import Path, text_of
 from .._states.parts import parts_of
 from .unset_fields import UnsetFields, unset_fields_of
 
+_UNKNOWN_FIX = "omit it, add it to the type, or put @hedgerow.ignore_unknown_fields above the class"
 _NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or make the type optional"
 
 
 class CallValue:
     """Encodes and decodes one argument or result.
 
-    Its methods raise `MisfitError` and RecursionError. They refuse an argument with a misspelled field or a Decimal
+    Its methods raise `MisfitError` and RecursionError. They refuse an argument with an unknown field or a Decimal
     that is NaN. They accept such a result, since the actor's method has already run, and the caller needs to know its
     result.
     """
@@ -45,6 +46,7 @@ class CallValue:
         if encoding.has_nan and self._is_argument:
             check_no_new_nan(value, tree)
         for difference in differences_after(self._converter, value, tree, encoding):
+            difference.check_is_no_loss()
             self._warnings.warn_of_difference(self.name, difference)
         if is_stable and self.has_models:
             _sort_sets(value, tree)
@@ -81,6 +83,8 @@ class CallValue:
         for each in alterations:
             if each.is_misspelled and self._is_argument:
                 raise MisfitError(each.problem, *each.path_in(tree), fix=each.fix)
+            if each.is_loss and self._is_argument:
+                raise MisfitError("is unknown", *each.path_in(tree), fix=_UNKNOWN_FIX)
         for each in alterations:
             self._warnings.warn_of_alteration(self.name, each, tree)
         return value

@@ -2,7 +2,7 @@
 
 import dataclasses
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -32,6 +32,7 @@ class ActorOptions(NamedTuple):
     prefix: str
     version: int
     migrate: Migrate | None
+    dropped_fields: Iterable[str]
     alarm_timeout: Seconds | None
     max_concurrent_alarms: int | None
 
@@ -60,6 +61,7 @@ class ActorDeclaration:
             max_concurrent_alarms=options.max_concurrent_alarms,
             version=options.version,
             migrate=options.migrate,
+            dropped_fields=options.dropped_fields,
         )
         if on_alarm is not None:
             check_alarm_handler(f"{kind.__name__}.on_alarm", inspect.getattr_static(kind, "on_alarm"))

@@ -6,7 +6,7 @@ A method gets its step as a `Step` object.
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeAlias, TypeVar, overload
 
 from .._arguments import Seconds, check_text
@@ -74,8 +74,8 @@ def method(function: object = None, /, *, name: str | None = None) -> object:
     Arguments and the result may have the types of a state's fields. Without an annotation the result is `Any`.
 
     A call is the message `{"method": "bid", "args": ["ann", 10]}`, and its reply is the result's JSON. The message has
-    the arguments in their declared order, so add a new parameter at the end, with a default. An unknown field of an
-    argument is dropped with one warning, but refuses the call if it is another spelling of a missing field.
+    the arguments in their declared order, so add a new parameter at the end, with a default. A call is refused if an
+    argument has an unknown field that is not null, unless its class has `@hedgerow.ignore_unknown_fields`.
 
     Example:
         @hedgerow.method
@@ -102,6 +102,7 @@ def actor(
     *,
     version: int = 1,
     migrate: Migrate | None = None,
+    dropped_fields: Iterable[str] = (),
     alarm_timeout: Seconds | None = None,
     max_concurrent_alarms: int | None = None,
 ) -> Callable[[type[Actor]], type[Actor]]:
@@ -133,7 +134,7 @@ def actor(
     check_text(prefix=prefix)
 
     def decorate(kind: type[Actor]) -> type[Actor]:
-        declare(kind, ActorOptions(prefix, version, migrate, alarm_timeout, max_concurrent_alarms))
+        declare(kind, ActorOptions(prefix, version, migrate, dropped_fields, alarm_timeout, max_concurrent_alarms))
         return kind
 
     return decorate

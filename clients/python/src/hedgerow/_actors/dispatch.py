@@ -9,11 +9,13 @@ from .._rejected import Rejected
 from .._states.alterations import unknown_field_alterations
 from .._states.converters import MisfitError
 from .._states.field_warnings import FieldWarnings
-from .._states.json_text import name_of, parse_tree
+from .._states.json_text import check_depth, name_of, parse_tree
 from .method_json import INVALID_CALL, UNKNOWN_METHOD, MethodJson, invalid_call_error
 from .unset_fields import UnsetFields, parse_unset_fields
 
 _CALL_FIELDS = ("method", "args", "unset")
+_CALL_LEVELS = 2
+"""The levels of a call around each argument: its object, and the list `args`."""
 _CALL_FIX = 'send JSON such as {"method":"NAME","args":[]}'
 _ERROR_CODES = {UNKNOWN_METHOD: "no_handler", INVALID_CALL: "invalid_argument"}
 
@@ -50,7 +52,10 @@ class MethodDispatcher:
 
     def _parse(self, data: bytes) -> tuple[MethodJson, list[Any], UnsetFields | None]:
         try:
-            call = parse_tree(data.decode())
+            check_depth(text := data.decode(), _CALL_LEVELS)
+            call = parse_tree(text)
+        except MisfitError as misfit:
+            raise invalid_call_error(misfit, "an argument") from None
         except (ValueError, RecursionError):
             call = None
         name, args = (call.get("method"), call.get("args", [])) if type(call) is dict else (None, None)

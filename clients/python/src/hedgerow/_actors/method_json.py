@@ -7,7 +7,7 @@ from typing import Any
 from .._errors import HedgerowError
 from .._rejected import Rejected
 from .._states.converters import MisfitError
-from .._states.json_text import describe, dump_tree, fix_of, parse_first_tree, parse_tree
+from .._states.json_text import check_depth, describe, dump_tree, fix_of, parse_first_tree, parse_tree
 from .call_value import CallValue
 from .signatures import sender_signature, value_type_for
 from .unset_fields import UnsetFields, mark_unset, parse_unset_fields
@@ -143,6 +143,7 @@ def _dump_argument(
 
 def _parse_reply(reply: bytes) -> tuple[object, UnsetFields | None]:
     """Returns the reply's parsed JSON, and the unset fields from its second line. Raises `MisfitError`."""
+    check_depth(reply.decode(errors="replace"))
     try:
         tree, rest = parse_first_tree(reply.decode()) if reply else (None, "")
         return tree, parse_unset_fields(parse_tree(rest)) if rest else None

@@ -5,6 +5,9 @@ from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 from typing import Any, NamedTuple
 
+IGNORES_UNKNOWN_FIELDS = "__hedgerow_ignores_unknown_fields__"
+"""The attribute that `@hedgerow.ignore_unknown_fields` sets on a class."""
+
 _MAX_NAME_LENGTH = 100
 _NANOSECONDS = re.compile(r":\d\d[.,]\d{6}0*[1-9]")
 _DATE = re.compile(r"\d{4}-?(\d\d-?\d\d|W\d\d(-?\d)?)")
@@ -25,11 +28,14 @@ class Alteration(NamedTuple):
     """The names of the class and of its field. Alterations with the same `problem` and `subject` get only one warning.
     """
     is_misspelled: bool = False
+    is_loss: bool = False
+    """Whether a field is dropped that has a value. An unknown field that is null has none to lose."""
+    replaced_value: object = None
+    """The unknown value that an enum has replaced with one of its members."""
     is_conversion: bool = False
     """Whether decoding has converted the value, as a date to a datetime.
 
-    The next write of the state then stores the converted value. Unknown fields and nanoseconds are no conversions,
-    since a write keeps them as they were stored.
+    Unknown fields and nanoseconds are no conversions, since a write keeps them as they were stored.
     """
 
     def path_in(self, root: object) -> tuple[object, ...]:
@@ -41,20 +47,28 @@ class Alteration(NamedTuple):
 
 
 def unknown_field_alterations(
-    kind: str, tree: dict[str, Any], unknown: Iterable[str], missing: Collection[str]
+    kind: str, tree: dict[str, Any], unknown: Iterable[str], missing: Collection[str], *, are_ignored: bool = False
 ) -> Iterator[Alteration]:
     """Yields an alteration for each `unknown` field of `tree`, which the class named `kind` lacks.
 
     The field counts as misspelled if it resembles one of the class's fields that are `missing` from the tree.
+    With `are_ignored`, only misspelled fields count.
     """
     for name in unknown:
         twin = twin_of(name, missing)
         # A name with a leading underscore is another field and no misspelling, as MongoDB's `_id` beside `id`.
         if twin is not None and not name.startswith("_") and not twin.startswith("_"):
             yield misspelling(tree, name, twin)._replace(subject=(kind, twin))
-        else:
+        elif not are_ignored:
             problem = f"is dropped, since {kind} lacks it"
-            yield Alteration(tree, (name,), problem, "correct its name, or add it to the type", (kind, name))
+            fix = "correct its name, or add it to the type"
+            yield Alteration(tree, (name,), problem, fix, (kind, name), is_loss=tree[name] is not None)
+
+
+def ignores_unknown_fields(kind: object) -> bool:
+    """Whether the class says that it takes unknown fields. Pydantic's default for `extra` does not say so."""
+    config = getattr(kind, "model_config", None) or getattr(kind, "__pydantic_config__", None) or {}
+    return getattr(kind, IGNORES_UNKNOWN_FIELDS, False) or config.get("extra") == "ignore"
 
 
 def add_subject(alterations: list[Alteration], subject: object) -> None:
@@ -102,7 +116,13 @@ def replaced_member(tree: object, member: Enum) -> Alteration:
     another.
     """
     fix = f"add {tree!r:.{_MAX_NAME_LENGTH}} to the enum, or it becomes {member.value!r}"
-    return Alteration(tree, (), f"has a value that {type(member).__name__} lacks", fix, is_conversion=True)
+    problem = f"has a value that {type(member).__name__} lacks"
+    return Alteration(tree, (), problem, fix, replaced_value=tree, is_conversion=True)
+
+
+def path_of(part: object, root: object) -> tuple[object, ...]:
+    """The path of a dict or list in the tree `root`."""
+    return next(_paths_to(part, root), ())
 
 
 def _letters_of(name: str) -> str:

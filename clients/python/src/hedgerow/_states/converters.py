@@ -13,6 +13,7 @@ from types import NoneType
 from typing import Any, Self
 
 from .alterations import Alteration, replaced_member
+from .field_gaps import FieldGaps
 
 SCALARS = frozenset({NoneType, bool, int, float, str})
 
@@ -71,6 +72,8 @@ class Decoding:
 
     None if the client only decodes its own encoding as a check.
     """
+    gaps: FieldGaps | None = None
+    """Collects the missing and unknown fields of a stored state. It needs `alterations`."""
     has_nan = False
     """Whether a Decimal is NaN."""
     reads_null_as_empty = False

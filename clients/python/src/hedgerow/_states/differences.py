@@ -12,10 +12,10 @@ from itertools import chain
 from typing import Any, Literal, NamedTuple
 
 from .bulk_comparison import are_surely_same, has_zone
-from .converters import SCALARS, Converter, Decoding, Encoding, is_model
+from .converters import SCALARS, Converter, Decoding, Encoding, MisfitError, is_model
 from .json_text import Path
 
-Kind = Literal["value", "type", "zone", "clock zone", "fold", "attribute"]
+Kind = Literal["value", "type", "zone", "clock zone", "fold", "attribute", "undeclared"]
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _DATA = (*SCALARS, list, tuple, set, dict, datetime)
@@ -27,11 +27,14 @@ _MISSING = object()
 _PROBLEMS: dict[Kind, str] = {
     "value": "is read back as another value: let the type's constructor and validators keep what they get",
     "type": "is read back as another class: store a value of exactly the annotated type",
-    "zone": "keeps its offset but loses its time zone: store UTC, and call astimezone(zone) before you add days",
-    "clock zone": "is a time of day that loses its time zone: keep the zone in its own field",
-    "fold": "is a naive time that loses its fold: store a time in UTC",
+    "zone": "would keep its offset but lose its time zone: use astimezone(UTC), and call astimezone(zone) before you add days",
+    "clock zone": "is a time of day that would lose its time zone: keep the zone in its own field",
+    "fold": "is a naive time that would lose its fold: use a time in UTC",
     "attribute": "is not stored: declare it as a field, or as a cached_property if it is a cache",
+    "undeclared": "is no field, so it would be lost: declare it as a field, or as a cached_property if it is a cache",
 }
+_LOSSES: tuple[Kind, ...] = ("zone", "clock zone", "fold", "undeclared")
+"""The differences that refuse a value. The others come from the type's own code, or leave an equal value."""
 
 
 class Difference(NamedTuple):
@@ -48,6 +51,11 @@ class Difference(NamedTuple):
     def problem(self) -> str:
         """The text that follows the field's name in a warning. It ends with the fix."""
         return _PROBLEMS[self.kind]
+
+    def check_is_no_loss(self) -> None:
+        if self.kind in _LOSSES:
+            problem, fix = self.problem.split(": ", 1)
+            raise MisfitError(problem, *self.path, fix=fix)
 
 
 def differences_after(converter: Converter, value: object, tree: object, encoding: Encoding) -> Iterable[Difference]:
@@ -163,6 +171,8 @@ def _differences_of_records(record: Any, copy: Any, abstract: Container[int], pa
             yield from differences(part, other, abstract, (*path, name), name)
         elif is_derived_attribute(kind, name):
             continue
+        elif other is _MISSING and not name.startswith("_"):
+            yield Difference("undeclared", (*path, name), name)
         elif other is _MISSING or _is_other_data(part, other):
             yield Difference("attribute", (*path, name), name)
 

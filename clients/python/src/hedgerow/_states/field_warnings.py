@@ -19,13 +19,8 @@ class FieldWarnings:
 
     def warn_of_unknown(self, key: str, field: Path) -> None:
         if self._is_first("unknown", field[-1]):
-            fix = "if you have renamed or removed it, declare a version and migrate"
+            fix = "add it to the type, or to dropped_fields if you have removed it"
             logger.warning("the state of %r has the field %s, which its type lacks: %s", key, name_of(field), fix)
-
-    def warn_of_loss(self, key: str, field: Path) -> None:
-        if self._is_first("lost", field[-1]):
-            fix = "add the field to the type if it is still in use, or declare a version and migrate"
-            logger.warning("the state of %r loses the field %s, which its type lacks: %s", key, name_of(field), fix)
 
     def warn_of_changing_default(self, key: str, difference: Difference) -> None:
         if self._is_first("default", difference.field):

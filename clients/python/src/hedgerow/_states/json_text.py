@@ -6,11 +6,20 @@ A tree is parsed JSON: nested dicts, lists and scalars.
 import json
 import math
 from collections.abc import Sequence
+from itertools import accumulate
 from typing import Any, NoReturn
 
 from .converters import MisfitError
 
 Path = tuple[object, ...]
+
+MAX_LEVELS = 100
+"""Maximum levels of objects and arrays in a state, argument or result. The other clients have the same number."""
+TOO_DEEP = f"is nested too deeply, the limit is {MAX_LEVELS} levels"
+DEPTH_FIX = "use fewer levels"
+
+_NO_STRUCTURE = bytes(set(range(256)).difference(b'"[]{}'))
+_LEVEL_STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 
 _MAX_PATH_LENGTH = 100
 """Maximum characters of a field's path in an error. The keys of a dict may be long."""
@@ -31,6 +40,18 @@ parse_tree = _DECODER.decode
 """Parses JSON. Raises ValueError, also for NaN and Infinity, which `json.loads` would accept."""
 
 
+def check_depth(text: str, outer_levels: int = 0) -> None:
+    """Raises `MisfitError` for JSON with too many levels. `outer_levels` lie around the values, as in a call."""
+    limit = MAX_LEVELS + outer_levels
+    if len(text) <= limit or text.count("[") + text.count("{") <= limit:
+        return
+    # A loop over the characters would be slower than the parser, so each of these steps runs in C.
+    unescaped = text.encode(errors="replace").replace(b"\\\\", b"").replace(b'\\"', b"")
+    brackets = b"".join(unescaped.translate(None, _NO_STRUCTURE).replace(b'""', b"").split(b'"')[::2])
+    if limit + 1 in accumulate(map(_LEVEL_STEPS.__getitem__, brackets)):
+        raise MisfitError(TOO_DEEP, fix=DEPTH_FIX)
+
+
 def parse_first_tree(text: str) -> tuple[Any, str]:
     """Returns the first JSON value of the text, and the rest. Raises ValueError."""
     text = text.strip()
@@ -39,7 +60,8 @@ def parse_first_tree(text: str) -> tuple[Any, str]:
 
 
 def parse_object(text: str) -> dict[str, Any]:
-    """Raises `MisfitError` unless the text is a JSON object."""
+    """Raises `MisfitError` unless the text is a JSON object within the limit of levels."""
+    check_depth(text)
     try:
         tree = parse_tree(text)
     except ValueError:
@@ -50,7 +72,7 @@ def parse_object(text: str) -> dict[str, Any]:
 
 
 def text_of(tree: object) -> str:
-    """Returns the tree's JSON. Raises `MisfitError` for a value that JSON or UTF-8 cannot hold."""
+    """Returns the tree's JSON. Raises `MisfitError` for a value that JSON or UTF-8 cannot hold, or that is too deep."""
     try:
         text = dump_tree(tree)
         if not text.isascii():
@@ -58,6 +80,7 @@ def text_of(tree: object) -> str:
     except ValueError:
         _check_scalars(tree)
         raise MisfitError("has an integer with too many digits") from None
+    check_depth(text)
     return text
 
 
@@ -78,13 +101,13 @@ def name_of(path: Sequence[object]) -> str:
 
 
 def fix_of(error: MisfitError | RecursionError, usual: str) -> str:
-    return (error.fix if isinstance(error, MisfitError) else None) or usual
+    return (error.fix or usual) if isinstance(error, MisfitError) else DEPTH_FIX
 
 
 def describe(error: MisfitError | RecursionError, whole: str | None = None) -> str:
     """A clause such as "the field 'bids.0' is None, not Bid". `whole` names the value that has the field."""
     if isinstance(error, RecursionError):
-        return f"{whole or 'it'} contains itself, or has too many levels"
+        return f"{whole or 'it'} contains itself, or {TOO_DEEP}"
     if not error.path:
         return f"{whole or 'it'} {error.problem}"
     return f"the field {name_of(error.path)}{f' of {whole}' if whole else ''} {error.problem}"

@@ -50,10 +50,13 @@ class KeyState(Generic[State, Event]):
         max_concurrent_alarms: Maximum alarms and queued calls that run at once in this process, up to 192.
             By default 192 of each may run.
             If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
-        version: Version of the state's type. Raise it when you rename or remove a field. A handler never gets a state
+        version: Version of the state's type. Raise it when you rename or convert a field. A handler never gets a state
             of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
         migrate: Gets the JSON object of an older state and that state's version, and returns the object of `version`.
             It must be pure: it runs for each step and read, until a step changes the state.
+        dropped_fields: Names of the fields, at any depth, that the type no longer has and that a step may lose.
+            Without a name here, a step fails if the stored state has that field and lacks a declared one, since that
+            looks like a rename. A step also fails if it cannot keep the field.
     """
 
     @overload
@@ -68,6 +71,7 @@ class KeyState(Generic[State, Event]):
         max_concurrent_alarms: int | None = None,
         version: int = 1,
         migrate: Migrate | None = None,
+        dropped_fields: Iterable[str] = (),
     ) -> None: ...
     @overload
     def __init__(
@@ -81,6 +85,7 @@ class KeyState(Generic[State, Event]):
         max_concurrent_alarms: int | None = None,
         version: int = 1,
         migrate: Migrate | None = None,
+        dropped_fields: Iterable[str] = (),
     ) -> None: ...
     def __init__(
         self,
@@ -93,6 +98,7 @@ class KeyState(Generic[State, Event]):
         max_concurrent_alarms: int | None = None,
         version: int = 1,
         migrate: Migrate | None = None,
+        dropped_fields: Iterable[str] = (),
     ) -> None:
         check_callable(on_message=on_message)
         check_optional_callable(on_alarm=on_alarm)
@@ -111,7 +117,7 @@ class KeyState(Generic[State, Event]):
         self._alarm_timeout = (
             None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=MAX_ALARM_TIMEOUT)
         )
-        self._json = StateJson(state_type, StateVersions(version, migrate))
+        self._json = StateJson(state_type, StateVersions(version, migrate), dropped_fields)
 
 
 def _check_alarm_limit(limit: int | None) -> None:

@@ -3,12 +3,15 @@
 import json
 from collections.abc import Iterator
 from datetime import datetime, time
+from functools import reduce
+from operator import getitem
 from typing import Any
 
 from .abstract_containers import AbstractContainers
-from .alterations import Alteration, has_nanoseconds, lost_nanoseconds, twin_of, unknown_field_alterations
+from .alterations import Alteration, has_nanoseconds, ignores_unknown_fields, lost_nanoseconds, twin_of, unknown_field_alterations
 from .converters import Decoding, Encoding, MisfitError, is_text_of_float
 from .differences import Difference, differences
+from .field_gaps import FieldGaps
 from .json_text import dump_tree
 from .model_conversions import conversion_of
 from .model_errors import model_error, with_nulls_as_empty
@@ -41,7 +44,7 @@ class ModelConverter(RecordConverter):
             if decoding.alterations is not None:
                 written = json.loads(dumped)
                 for part in parts_of(model, tree):
-                    found = _alterations_of(part, written)
+                    found = _alterations_of(part, written, decoding.gaps)
                     decoding.alterations += [each._replace(tree=tree, path=part.path + each.path) for each in found]
         return model
 
@@ -107,10 +110,10 @@ def _is_rounded(number: int, value: float) -> bool:
     return value != number and value == float(number) and not is_text_of_float(number)
 
 
-def _alterations_of(part: Part, written: object) -> Iterator[Alteration]:
+def _alterations_of(part: Part, written: object, gaps: FieldGaps | None) -> Iterator[Alteration]:
     value, tree, _, record, field = part
     if record is not None:
-        yield from _unknown_fields_of(value, tree, record)
+        yield from _unknown_fields_of(part, record, written, gaps)
     elif isinstance(value, datetime | time) and type(tree) is str and has_nanoseconds(tree):
         yield lost_nanoseconds(tree)._replace(subject=field)
     elif conversion := conversion_of(part, written):
@@ -119,9 +122,10 @@ def _alterations_of(part: Part, written: object) -> Iterator[Alteration]:
         yield Alteration(tree, (), "is rounded to a float", "declare it as int", field)
 
 
-def _unknown_fields_of(value: Any, tree: dict[str, Any], record: RecordType) -> Iterator[Alteration]:
+def _unknown_fields_of(part: Part, record: RecordType, written: object, gaps: FieldGaps | None) -> Iterator[Alteration]:
+    value, tree = part.value, part.tree
     known = {name for field in record.fields for name in field.read_names}
-    if tree.keys() <= known:
+    if tree.keys() == known or (gaps is None and tree.keys() <= known):
         return
     absent = [field for field in record.fields if tree.keys().isdisjoint(field.read_names)]
     given = value if type(value) is dict else getattr(value, "model_fields_set", ())
@@ -130,9 +134,22 @@ def _unknown_fields_of(value: Any, tree: dict[str, Any], record: RecordType) -> 
     # name. That spelling is then in use, and must not be reported as unknown.
     renamed = [name for field in absent if field.name in given for name in field.read_names]
     unknown = [name for name in tree if name not in known and twin_of(name, renamed) is None]
-    found = unknown_field_alterations(record.name, tree, unknown, missing)
+    keeps_unknown = bool(getattr(value, "model_extra", None))
+    if gaps is not None:
+        fields = _written_part(part, written)
+        lacking = [field.name_in(fields) for field in absent if field.name not in given]
+        gaps.add(tree, () if keeps_unknown else unknown, filter(None, lacking))
+    are_ignored = keeps_unknown or ignores_unknown_fields(record.kind)
+    found = unknown_field_alterations(record.name, tree, unknown, missing, are_ignored=are_ignored)
     # A model with extra="allow" keeps unknown fields, so only likely misspellings are reported. They cause a warning
     # and no refusal, since the program may read the field under that name.
-    if getattr(value, "model_extra", None):
-        found = (each._replace(is_misspelled=False) for each in found if each.is_misspelled)
-    yield from found
+    yield from (each._replace(is_misspelled=False) for each in found) if keeps_unknown else found
+
+
+def _written_part(part: Part, written: Any) -> dict[str, Any]:
+    """The part's fields as the model writes them. Empty if the model writes the part in another place or form."""
+    try:
+        fields = reduce(getitem, part.path, written)
+    except (LookupError, TypeError):
+        return {}
+    return fields if type(fields) is dict else {}

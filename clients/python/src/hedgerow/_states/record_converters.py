@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 from operator import itemgetter
 from typing import Any
 
-from .alterations import add_subject, misspelling, twin_of, unknown_field_alterations
+from .alterations import add_subject, ignores_unknown_fields, misspelling, twin_of, unknown_field_alterations
 from .converters import Converter, Decoding, Encoding, MisfitError
 from .differences import is_derived_attribute
 
@@ -34,6 +34,8 @@ class RecordConverter(Converter):
 class FieldsConverter(RecordConverter):
     """Converts a dataclass or TypedDict, with one converter for each field."""
 
+    writes_all_fields = True
+
     def __init__(self, kind: type, required: list[str]) -> None:
         super().__init__(kind)
         self.fields: dict[str, Converter] = {}
@@ -46,10 +48,15 @@ class FieldsConverter(RecordConverter):
 
     def _check_names(self, tree: dict[str, Any], decoding: Decoding) -> None:
         self._check_required(tree)
-        if decoding.alterations is not None and not tree.keys() <= self.fields.keys():
-            unknown = [name for name in tree if name not in self.fields]
-            missing = [name for name in self.fields if name not in tree]
-            decoding.alterations += unknown_field_alterations(self.name, tree, unknown, missing)
+        if decoding.alterations is None or tree.keys() == self.fields.keys():
+            return
+        unknown = [name for name in tree if name not in self.fields]
+        missing = [name for name in self.fields if name not in tree]
+        if unknown:
+            are_ignored = ignores_unknown_fields(self.kind)
+            decoding.alterations += unknown_field_alterations(self.name, tree, unknown, missing, are_ignored=are_ignored)
+        if decoding.gaps is not None:
+            decoding.gaps.add(tree, unknown, missing if self.writes_all_fields else ())
 
     def _check_required(self, given: dict[str, Any]) -> None:
         for name in self.required:
@@ -81,6 +88,8 @@ class FieldsConverter(RecordConverter):
 
 class TypedDictConverter(FieldsConverter):
     """Converts a TypedDict. An absent key stays absent, and the keys keep their order."""
+
+    writes_all_fields = False
 
     def decode(self, tree: Any, decoding: Decoding) -> Any:
         if type(tree) is not dict:

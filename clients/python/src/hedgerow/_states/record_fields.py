@@ -30,6 +30,8 @@ class RecordField(NamedTuple):
 class RecordType(NamedTuple):
     name: str
     fields: tuple[RecordField, ...]
+    kind: object
+    """The class. None for a TypedDict, if pydantic's schema does not have it."""
 
 
 class RecordTypes(NamedTuple):
@@ -54,7 +56,7 @@ class RecordTypes(NamedTuple):
 def record_type_of_dataclass(kind: Any) -> RecordType:
     """Returns the fields of a dataclass outside any pydantic model, where they have no aliases."""
     names = [field.name for field in dataclasses.fields(kind)]
-    return RecordType(kind.__name__, tuple(RecordField(name, (name,), (name,)) for name in names))
+    return RecordType(kind.__name__, tuple(RecordField(name, (name,), (name,)) for name in names), kind)
 
 
 @lru_cache(_MAX_CLASSES)
@@ -68,7 +70,7 @@ def record_types_in(model: Any) -> RecordTypes:
         fields, config = schema["fields"], owner.get("config", {})
         by_name = fields if isinstance(fields, dict) else {field["name"]: field for field in fields}
         name = getattr(owner.get("cls"), "__name__", "its TypedDict")
-        record = RecordType(name, tuple(_field_of(*item, config) for item in by_name.items()))
+        record = RecordType(name, tuple(_field_of(*item, config) for item in by_name.items()), owner.get("cls"))
         if owner["type"] == "typed-dict":
             types.typed_dicts.append(record)
         else:

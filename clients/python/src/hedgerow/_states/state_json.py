@@ -4,19 +4,22 @@ Unknown fields are stored fields that the state's type lacks, such as those of a
 keeps them.
 """
 
-from functools import partial
+from collections.abc import Iterable
+from itertools import islice
 from typing import Any, NamedTuple
 
-from .alterations import Alteration
+from .alterations import Alteration, path_of
 from .annotations import declaration_error, value_type_of
 from .converters import Decoding, Encoding, MisfitError, is_model
 from .decimals import check_no_new_nan
 from .differences import differences_after
+from .field_gaps import FieldGaps
+from .field_merger import FieldMerger
 from .field_warnings import FieldWarnings
 from .hints import class_of, is_dataclass, is_typed_dict
 from .json_text import describe, dump_tree, fix_of, name_of, parse_object, text_of
 from .record_converters import FieldsConverter
-from .unknown_fields import FieldMerger, Objects, objects_of, restore_integers, unknown_fields
+from .unknown_fields import Objects, objects_of, restore_integers, unknown_fields, with_only
 from .varying_defaults import changed_by_decoding, has_varying_default
 from .versions import StateVersions, check_no_version_field
 
@@ -25,6 +28,9 @@ _MAX_STATE_BYTES = 64 * 1024
 _STORED_FIX = "correct the state's type, or put a valid state, which keeps the key's alarms"
 _NULL_FIX = "make the field optional, as `list[str] | None`, or let a service in Go store no nil (see its `Initial`)"
 _NEW_FIX = "store only values of the field's type"
+_RENAME_FIX = "after a rename raise version and migrate, or after a removal list the old name in dropped_fields"
+_MAX_PROBED_NAMES = 100
+"""Maximum names of unknown fields for which a step finds out whether the type reads them. Each costs a decoding."""
 
 
 class LoadedState(NamedTuple):
@@ -46,17 +52,19 @@ class LoadedState(NamedTuple):
     may_have_defaults: bool
     alterations: list[Alteration]
     """The parts of `stored` that `value` lacks, or has as other values."""
+    gaps: FieldGaps
 
 
 class StateJson:
     """Loads and dumps the states of one type. The constructor raises TypeError if they cannot be stored as JSON."""
 
-    def __init__(self, kind: type, versions: StateVersions) -> None:
+    def __init__(self, kind: type, versions: StateVersions, dropped_fields: Iterable[str] = ()) -> None:
         origin = class_of(kind)
         if not (is_dataclass(origin) or is_model(kind) or origin is dict or is_typed_dict(origin)):
             given = kind.__name__ if isinstance(kind, type) else f"an instance of {type(kind).__name__}"
             raise TypeError(f"state_type is {given}: pass the class of a dataclass or of a pydantic 2 model, or dict")
         self.versions = versions
+        self._dropped = _checked_names(dropped_fields)
         try:
             self._converter = value_type_of(kind).converter
         except MisfitError as misfit:
@@ -76,13 +84,13 @@ class StateJson:
         try:
             stored, decoding = {} if text is None else self.versions.to_current(key, parse_object(text)), Decoding()
             alterations: list[Alteration] = []
-            decoding.alterations = alterations
+            decoding.alterations, decoding.gaps = alterations, (gaps := FieldGaps())
             value = self._converter.decode(stored, decoding)
             if decoding.may_have_defaults:
                 value = self._converter.decode(self._encode(value, Encoding()), Decoding())
             before = stored if decoding.is_exact else self._encode(value, Encoding())
             objects = {} if before is stored or text is None or before == stored else dict(objects_of(value, before))
-            return LoadedState(value, text, stored, before, objects, decoding.may_have_defaults, alterations)
+            return LoadedState(value, text, stored, before, objects, decoding.may_have_defaults, alterations, gaps)
         except (MisfitError, RecursionError) as error:
             problem = f"the stored state of {key!r} cannot be read, since {describe(error)}"
             is_null = isinstance(error, MisfitError) and (error.may_be_nil or error.problem.startswith("is None,"))
@@ -100,7 +108,7 @@ class StateJson:
         """Returns the JSON to store after a step, or None if no write is needed.
 
         Warns of each value that the next step will read back differently. Raises ValueError if the state cannot be
-        stored.
+        stored, or only with a loss.
         """
         try:
             after = self._encode(loaded.value, encoding := Encoding())
@@ -108,6 +116,7 @@ class StateJson:
                 check_no_new_nan(loaded.value, after, self._converter.decode(loaded.before, Decoding()), loaded.before)
             text = self._text_to_store(after)
             for difference in differences_after(self._converter, loaded.value, after, encoding):
+                difference.check_is_no_loss()
                 warnings.warn_of_difference(f"the state of {key!r}", difference)
             if text == loaded.text:
                 return None
@@ -117,11 +126,21 @@ class StateJson:
                 return None
             if loaded.before is not loaded.stored and restore_integers(loaded.stored, loaded.before, after):
                 text = self._text_to_store(after)
-            if loaded.objects and (merged := self._with_unknown_fields(key, loaded, after, warnings)) is not after:
+            if loaded.objects and (merged := self._with_unknown_fields(loaded, after)) is not after:
                 after, text = merged, self._text_to_store(merged)
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
         return _checked_size(key, after, text)
+
+    def check_no_rename(self, key: str, loaded: LoadedState) -> None:
+        """Raises ValueError if a step would get a default in place of a value that is stored under another name.
+
+        A reader does not call it, since its class may declare only the fields that it needs.
+        """
+        if rename := loaded.gaps.find_rename(self._dropped):
+            missing, unknown = (name_of((*path_of(owner, loaded.stored), name)) for owner, name in rename)
+            problem = f"the stored state of {key!r} lacks the field {missing}, and has the unknown field {unknown}"
+            raise ValueError(f"{problem}: {_RENAME_FIX}")
 
     def check_stored_fields(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
         """Warns of the stored fields that the type lacks or converts."""
@@ -130,7 +149,8 @@ class StateJson:
                 warnings.warn_of_alteration(f"the state of {key!r}", each, loaded.stored)
         if loaded.objects:
             for field in unknown_fields(loaded.stored, loaded.before):
-                warnings.warn_of_unknown(key, field.path)
+                if field.path[-1] not in self._dropped:
+                    warnings.warn_of_unknown(key, field.path)
 
     def check_defaults(self, key: str, loaded: LoadedState, warnings: FieldWarnings) -> None:
         """Warns of each default that the next step would get with another value, such as a random id.
@@ -152,21 +172,30 @@ class StateJson:
             return False
         return self.versions.to_current(key, parse_object(loaded.text)) != loaded.stored
 
-    def _with_unknown_fields(
-        self, key: str, loaded: LoadedState, after: dict[str, Any], warnings: FieldWarnings
-    ) -> dict[str, Any]:
-        """Returns `after` with the stored fields that the type lacks, or `after` itself if none is added."""
-        objects = loaded.objects | dict(objects_of(loaded.value, after))
-        merger = FieldMerger(objects, partial(warnings.warn_of_loss, key))
+    def _with_unknown_fields(self, loaded: LoadedState, after: dict[str, Any]) -> dict[str, Any]:
+        """Returns `after` with the stored fields that the type lacks, or `after` itself if none is added.
+
+        Raises `MisfitError` if such a field cannot be kept.
+        """
+        replaced = {each.replaced_value for each in loaded.alterations if each.replaced_value is not None}
+        merger = FieldMerger(loaded.objects, dict(objects_of(loaded.value, after)), self._dropped, replaced)
         merged: dict[str, Any] = merger.merge(loaded.stored, loaded.before, after)
-        merger.report_moved(loaded.stored, loaded.before, after, merged)
-        if merged is after or merged == after:
+        if merged == after:
             return after
         if self._loads_as(merged, after):
             return merged
-        for field in unknown_fields(loaded.stored, loaded.before):
-            warnings.warn_of_loss(key, field.path)
-        return after
+        # A field that changes the loaded state is one that the type still reads, as a validator may read an old name.
+        # Its value is in the state under the new name, so nothing is lost with it.
+        paths = {field.path[-1]: field.path for field in unknown_fields(merged, after)}
+        names = paths.keys() - self._dropped
+        probed = list(islice(names, _MAX_PROBED_NAMES))
+        names -= {name for name in probed if not self._loads_as(with_only([name], merged, after), after)}
+        if self._loads_as(merged := with_only(names, merged, after), after):
+            return merged
+        fix = "remove it with migrate, or list its name in dropped_fields"
+        raise MisfitError(
+            "would undo the step if it were kept", *(paths[min(names, key=str)] if names else ()), fix=fix
+        )
 
     def _loads_as(self, merged: dict[str, Any], after: dict[str, Any]) -> bool:
         """Whether `merged` decodes to the same state as `after`.
@@ -195,6 +224,13 @@ class StateJson:
 
     def _text_to_store(self, tree: dict[str, Any]) -> str:
         return text_of(self.versions.with_version(tree))
+
+
+def _checked_names(names: Iterable[str]) -> frozenset[str]:
+    given = list(names) if isinstance(names, Iterable) and not isinstance(names, str) else None
+    if given is None or not all(isinstance(name, str) for name in given):
+        raise TypeError('dropped_fields is no list of names: pass one such as ["cents"]')
+    return frozenset(given)
 
 
 def _new_state_error(key: str, error: MisfitError | RecursionError) -> ValueError:

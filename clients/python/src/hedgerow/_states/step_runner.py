@@ -76,6 +76,7 @@ class StepRunner:
         handles_alarm, names = self._handlers._on_alarm is not None, self._handlers._alarms
         step = Step(key, attempt, alarm_time, lost, get_node, handles_alarm, time, names, named_times)
         loaded = self._json.load(key, state)
+        self._json.check_no_rename(key, loaded)
         self._json.check_stored_fields(key, loaded, self._warnings)
         return loaded, step
 

@@ -1,4 +1,3 @@
-import { printedCommand } from "../../../runtime/printed-command.ts";
 import { actionButton, type PageAction } from "./actions.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
@@ -91,6 +90,11 @@ function unsetNote({ alarms, declared }: SeenActor): Child {
 export function historyNote({ prefix, historyMs }: SeenActor): Child[] {
   const kept = `A replaced version is kept for ${duration(historyMs / 1e3)}.`;
   if (historyMs > DEFAULT_HISTORY_MS) return [kept];
-  const command = element("code", {}, printedCommand("states add", [prefix], "--keep-history 30d"));
+  // The page cannot load `printedCommand`. Single quotes are enough, since a state prefix has no quote.
+  const word = /^[\w.:/-]+$/.test(prefix) ? prefix : `'${prefix}'`;
+  const words = prefix.startsWith("-")
+    ? `--keep-history 30d -- ${word}`
+    : `${word} --keep-history 30d`;
+  const command = element("code", {}, `hedgerow states add ${words}`);
   return [`${kept} To keep more, run `, command];
 }

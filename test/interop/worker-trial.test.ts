@@ -41,6 +41,11 @@ function prepared(drivers: Readonly<Record<string, PrepareDriver>>, style: strin
 
 const [games, ledgers] = [prepared(STATE_DRIVERS, "threads"), prepared(LEDGER_DRIVERS, "asyncio")];
 
+/** With nginx all clients speak HTTP/1.1, so a stream has a connection of its own. The ledgers take no part. */
+function heldStreamsOptions() {
+  return { proxy: "nginx", games: games(), ledgers: ledgers().slice(0, 1) } as const;
+}
+
 /** Throws if the fault has moved a shard or failed a call, although it must not. */
 async function expectNoDisturbance(scene: WorkerScene, name: string, turn: number): Promise<void> {
   await conclusively(async () => {
@@ -78,7 +83,7 @@ POSTGRES.describe(`two services on shared nodes, with seed ${SEED}`, () => {
   test(
     "if an owner pauses while a proxy holds back a worker's streams, the step has its signal before the key's next step",
     async () => {
-      const scene = await WorkerScene.start({ games: games(), ledgers: ledgers() }, new Prng(SEED));
+      const scene = await WorkerScene.start(heldStreamsOptions(), new Prng(SEED));
       for (const worker of scene.games.workers)
         await conclusively(async () => {
           using stalls = new StallMeter(() => scene.processes);
@@ -94,7 +99,7 @@ POSTGRES.describe(`two services on shared nodes, with seed ${SEED}`, () => {
     "negative control: if a cancellation is sent only once, a step behind held streams has no signal in time",
     async () => {
       const defect = "a cancellation is sent only once";
-      const options = { games: games(), ledgers: ledgers(), defect } as const;
+      const options = { ...heldStreamsOptions(), defect } as const;
       const scene = await WorkerScene.start(options, new Prng(SEED));
       const found = await pauseOwnerBehindHeldStreams(scene, scene.games.workers[0] as Service);
       expect(found.join()).toMatch(/^18 no signal/);

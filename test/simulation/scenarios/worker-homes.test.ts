@@ -5,6 +5,7 @@ import type { KeyStep } from "../../../src/api/key-states.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
+import { StepLeaseServer } from "../../../src/workers/step-leases.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { serverOf, WorkerStory } from "../workers/worker-story.ts";
@@ -208,6 +209,25 @@ test("if a healthy worker's handler ignores its signal, the wait for that signal
   const tookMs = moveBesideHandlerMs();
   using _ = broken.releaseBeforeSignals();
   expect(tookMs).toBeLessThan(moveBesideHandlerMs() + 50);
+});
+
+test("if an owner renews no leases, as in 0.11.0, its slow step runs once", () => {
+  using _ = spyOn(StepLeaseServer.prototype, "renew").mockReturnValue(undefined as never);
+  const story = new HomeStory();
+  const reply = story.begin(() => story.sleep(3 * LEASE_MS));
+  expect([story.value(reply), story.times.begun.length]).toEqual(["1", 1]);
+});
+
+test("if an owner loses its database, its step is signaled, and another owner's step in that worker goes on", () => {
+  const story = new HomeStory({ leaseMs: 5_000 });
+  const { cluster, handlers, home, owner, times } = story;
+  void story.begin(untilAborted);
+  let runs = 0;
+  const other = story.keyOf(home);
+  handlers.beforeMessage = ({ key }) => key === other && ++runs && story.sleep(10_000);
+  const reply = story.start(other, "move", { from: home, timeoutMs: 30_000 });
+  cluster.storeFaults.cutOff = new Set([owner.address]);
+  expect([story.value(reply), runs, times.signaled < Infinity]).toEqual(["1", 1, true]);
 });
 
 test("a step whose request arrives after its owner has given it up never begins", () => {

@@ -25,7 +25,7 @@ type lockOptions struct {
 }
 
 // Lease sets the time for which a lock stays locked after its holder has crashed: minimum 1 second, default 10 seconds.
-// All users of a lock must give the same lease.
+// A takeover waits for the holder's lease, or for this one if it is longer.
 func Lease(lease time.Duration) LockOption { return func(t *lockOptions) { t.lease = lease } }
 
 // Label sets the holder's name that operators see. Default: HOST/PID.

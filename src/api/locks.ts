@@ -29,7 +29,7 @@ export interface Lock {
 }
 
 export interface LockOptions {
-  /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
+  /** Lease in milliseconds. A takeover waits for the holder's lease, or for this one if it is longer. Default 10,000, minimum 1,000. */
   readonly leaseMs?: number | undefined;
   /**
    * Name of the holder in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: `HOST/PID` for `connect`

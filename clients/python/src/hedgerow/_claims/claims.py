@@ -27,7 +27,7 @@ from .grant_requests import RESPONSE_TIMEOUT, GrantRequests, LockRequests, Permi
 from .renewer import Renewer
 
 DEFAULT_LEASE = 10
-"""Seconds. All users of a lock must give the same lease, so all clients have this default."""
+"""Seconds. All clients have this default."""
 
 _DEADLINE_GRACE = 0.25
 """Seconds for which a wait outlasts its timeout, since the node's response may be on its way."""

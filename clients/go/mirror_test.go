@@ -3,8 +3,11 @@
 package hedgerow_test
 
 import (
+	"context"
 	"errors"
+	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,6 +47,23 @@ func TestOnErrorGetsErrorsBeforeTheFirstCopyOnlyInTheBackground(t *testing.T) {
 		must(client.Mirror(t.Context(), "a/", hedgerow.InBackground(), hedgerow.OnError(background.add)))
 		pass(time.Minute)
 		expect(t, []any{waiting.take(), background.take()}, "[[] [unavailable]]")
+	})
+}
+
+func TestPrefixWatchThatIsNotIteratedEndsItsStream(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		client := node.connect()
+		defer client.Close()
+		var opened, ended atomic.Int32
+		respond := stream(&pb.WatchPrefixResponse{Synced: true, Cursor: "1"})
+		node.set("WatchPrefix", func(ctx context.Context, body []byte) (*http.Response, error) {
+			opened.Add(1)
+			context.AfterFunc(ctx, func() { ended.Add(1) })
+			return respond(ctx, body)
+		})
+		client.WatchPrefix(t.Context(), "a/", "")
+		pass(time.Minute)
+		expect(t, []int32{opened.Load(), ended.Load()}, "[1 1]")
 	})
 }
 

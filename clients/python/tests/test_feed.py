@@ -142,6 +142,13 @@ def test_a_subscription_that_a_thread_has_dropped_leaves_no_item(proxy: Streamin
         until(lambda: removed_by(proxy) == [2])
 
 
+def test_a_prefix_watch_that_is_not_iterated_leaves_no_item(proxy: StreamingProxy) -> None:
+    with connect(proxy.url) as cluster, cluster.subscribe("keeps-the-feed"), cluster.watch_prefix("idle/") as batches:
+        until(lambda: removed_by(proxy) == [2])
+        cluster.put("idle/a", "1")
+        assert [[entry.value for entry in next(batches).entries] for _ in range(2)] == [[], ["1"]]
+
+
 def test_a_plain_event_removes_an_item_that_nobody_reads(proxy: StreamingProxy) -> None:
     stop = threading.Event()
     with connect(proxy.url) as cluster, cluster.subscribe("keeps-the-feed"):

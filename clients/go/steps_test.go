@@ -102,12 +102,11 @@ func TestStepsAtATestNode(t *testing.T) {
 		step.Delete()
 		expect(t, []any{step.Node == service, logged.count("Delete has no effect, since the step has ended")}, "[true 1]")
 	})
-	t.Run("a lost field gets one warning", func(t *testing.T) {
-		for _, key := range []string{"scripts/a", "scripts/b"} {
-			must(node.Client.Put(ctx, key, `{"Moves":[{"Cell":1,"by":"secret"}],"later":1}`))
-			expect(t, []any{send(key, "move"), stored(key)}, `[<nil> {"Count":1,"Scores":null,"Moves":[{"Cell":2}],"later":1}]`)
-		}
-		expect(t, []int{logged.count("has dropped a stored field"), logged.count("key=scripts/a field=Moves.*.by"), logged.count("secret")}, "[1 1 0]")
+	t.Run("a step that would lose a field stores nothing", func(t *testing.T) {
+		const newer = `{"Count":0,"Scores":null,"Moves":[{"Cell":1,"by":"secret"}]}`
+		must(node.Client.Put(ctx, "scripts/a", newer))
+		expectError(t, send("scripts/a", "move"), hedgerow.ErrHandlerFailed, `in the field "Moves.*.by"`)
+		expect(t, []any{stored("scripts/a"), logged.count("secret")}, []any{newer, 0})
 	})
 	t.Run("Attach fails for a prefix that the cluster lacks", func(t *testing.T) {
 		config := hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"carts/": games}}

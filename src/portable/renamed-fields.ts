@@ -56,6 +56,8 @@ export class RenamedFields {
       (name) => !Object.hasOwn(object, name) || object[name] === undefined,
     );
     for (const name of missing) found.missing.push([...path, name]);
+    // Below the top level, an object without any field of the initial one may be a map whose first entries are gone.
+    const isRecord = path.length === 0 || missing.length < declared.required.length;
     for (const name in object) {
       const inner = declared.fields.get(name);
       if (inner !== undefined) {
@@ -64,7 +66,7 @@ export class RenamedFields {
       }
       if (declared.fields.has(name) || this.dropped.has(name) || object[name] === undefined)
         continue;
-      if (missing[0] !== undefined)
+      if (isRecord && missing[0] !== undefined)
         return { missing: [...path, missing[0]], unknown: [...path, name] };
       found.unknown.push([...path, name]);
     }

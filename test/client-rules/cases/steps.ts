@@ -124,13 +124,18 @@ const STATES: readonly Case[] = [
     "a step that only reads stores nothing, however the state was written",
     [message(""), changes()],
     [message("", { count: 1 }), changes()],
-    [message("", '{ "ratio": 1.50, "later": [1], "player": "\\u0078" }'), changes()],
+    [message("", '{ "ratio": 1.50, "player": "\\u0078" }'), changes()],
+    [message("", { later: [1], ...INITIAL }), changes()],
     [message("fill:1", { player: "p" }), changes()],
   ),
   played(
     "stored fields that the type lacks are kept, at any depth",
     [
-      message("add resize", { later: { a: [1, null] }, board: { size: 5, color: "red" } }),
+      message("add resize", {
+        ...INITIAL,
+        later: { a: [1, null] },
+        board: { size: 5, color: "red" },
+      }),
       stores({ count: 1, later: { a: [1, null] }, board: { size: 6, color: "red" } }),
     ],
     [
@@ -142,12 +147,20 @@ const STATES: readonly Case[] = [
       stores({ moves: [{ cell: 1, by: "x" }, { cell: 9 }] }),
     ],
   ),
-  played("a stored field that differs only in case is another field", [
-    message("add", { Count: 7 }),
-    stores({ count: 1, Count: 7 }),
+  played(
+    "a stored field that differs only in case is another field, and beside a missing one it fails the step",
+    [message("add", { ...INITIAL, Count: 7 }), stores({ count: 1, Count: 7 })],
+    [
+      message("add", { ...INITIAL, count: undefined, Count: 7 }),
+      failure("games/7", "count", "Count"),
+    ],
+  ),
+  played("a stored state has at most 100 levels", [
+    message("add", `{"later":${"[".repeat(30_000)}${"]".repeat(30_000)}}`),
+    failure("games/7", "the limit is 100 levels"),
   ]),
   played("an integer beyond 2^53 is kept exactly, or fails the step", [
-    message("add", '{"later":{"id":9007199254740993}}'),
+    message("add", JSON.stringify(INITIAL).replace("{", '{"later":{"id":9007199254740993},')),
     {
       anyOf: [
         { change: { state: { containing: ["9007199254740993"] } } },

@@ -97,11 +97,14 @@ test("a rename without a version fails before the handler, and migrate repairs i
 });
 
 test.each<[State, RegExp]>([
-  [{ price: { cents: 5 }, lines: [] }, /"price.amount".*"price.cents"/],
-  [{ price: { amount: 5 }, lines: [{ count: 1 }] }, /"lines.0.quantity".*"lines.0.count"/],
-  [{ price: {}, lines: [], amount: 5 }, /"price.amount".*"amount"/],
+  [{ price: { cents: 5, tax: 0 }, lines: [] }, /"price.amount".*"price.cents"/],
+  [
+    { price: { amount: 5, tax: 0 }, lines: [{ sku: "", count: 1 }] },
+    /"lines.0.quantity".*"lines.0.count"/,
+  ],
+  [{ price: { tax: 0 }, lines: [], amount: 5 }, /"price.amount".*"amount"/],
 ])("a nested rename or a move fails the step: %j", async (stored, fields) => {
-  const initial = { price: { amount: 0 }, lines: [{ quantity: 0 }] };
+  const initial = { price: { amount: 0, tax: 0 }, lines: [{ sku: "", quantity: 0 }] };
   await expectFailure(
     afterStep(initial, stored, () => {}),
     fields,

@@ -128,7 +128,7 @@ const LIMITED = {
 
 test.each<[string, string[]]>([
   ['{"limits":{"until":null}}', ["limits.perDay"]],
-  ['{"limits":{}}', ["limits.perDay", "limits.until"]],
+  ['{"limits":{"per_day":100}}', ["limits.perDay", "limits.until"]],
   ['{"rules":[{"cents":1},{"days":1},{}]}', ["rules.1.cents"]],
   ['{"limits":{"perDay":null,"until":5},"rules":[]}', []],
   ['{"limits":null}', []],

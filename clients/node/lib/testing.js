@@ -1174,6 +1174,7 @@ class RenamedFields {
     const missing = declared.required.filter((name) => !Object.hasOwn(object, name) || object[name] === undefined);
     for (const name of missing)
       found.missing.push([...path, name]);
+    const isRecord = path.length === 0 || missing.length < declared.required.length;
     for (const name in object) {
       const inner = declared.fields.get(name);
       if (inner !== undefined) {
@@ -1183,7 +1184,7 @@ class RenamedFields {
       }
       if (declared.fields.has(name) || this.dropped.has(name) || object[name] === undefined)
         continue;
-      if (missing[0] !== undefined)
+      if (isRecord && missing[0] !== undefined)
         return { missing: [...path, missing[0]], unknown: [...path, name] };
       found.unknown.push([...path, name]);
     }

@@ -150,10 +150,7 @@ const STATES: readonly Case[] = [
   played(
     "a stored field that differs only in case is another field, and beside a missing one it fails the step",
     [message("add", { ...INITIAL, Count: 7 }), stores({ count: 1, Count: 7 })],
-    [
-      message("add", { ...INITIAL, count: undefined, Count: 7 }),
-      failure("games/7", "count", "Count"),
-    ],
+    [message("add", { Count: 7 }), failure("games/7", "count", "Count")],
   ),
   played("a stored state has at most 100 levels", [
     message("add", `{"later":${"[".repeat(30_000)}${"]".repeat(30_000)}}`),

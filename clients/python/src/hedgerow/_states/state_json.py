@@ -190,7 +190,8 @@ class StateJson:
         names = paths.keys() - self._dropped
         probed = list(islice(names, _MAX_PROBED_NAMES))
         names -= {name for name in probed if not self._loads_as(with_only([name], merged, after), after)}
-        if self._loads_as(merged := with_only(names, merged, after), after):
+        merged = with_only(names, merged, after)
+        if self._loads_as(merged, after):
             return merged
         fix = "remove it with migrate, or list its name in dropped_fields"
         raise MisfitError(

@@ -16,7 +16,7 @@ const NAME = [
 /** The text between a name and its value, as in `name=`, `"name": ` and `\"name\":`. */
 const ASSIGNMENT = String.raw`\\?["']? ?(?:=>|[=:]) ?`;
 /** A flag before its value, as in `--password ` and, in Python's list of arguments, `'--password', `. */
-const FLAG = String.raw`--(?:[a-z]{1,20}-){0,3}(?:password|secret|token|api-key)(?:["'], ?| (?!-))`;
+const FLAG = `--(?:[a-z]{1,20}-){0,3}(?:password|secret|token|api-key)(?:["'], ?| (?!-))`;
 /** A quoted value may lack its end, since clients cut long errors. */
 const QUOTED = String.raw`(?<quote>\\?["'])[^]*?(?:(?<!\\)\k<quote>|$)`;
 /** A bare value ends before white space with the punctuation of a sentence, or before the next setting. */

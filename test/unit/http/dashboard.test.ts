@@ -48,7 +48,7 @@ test("every imported script exists", async () => {
     const response = await ask(`/dashboard/${name}`);
     expect([name, response.status]).toEqual([name, 200]);
     expect(response.headers.get("content-type")).toBe("text/javascript; charset=utf-8");
-    const imports = [...(await response.text()).matchAll(/from "\.\/([^"]+)"/g)];
+    const imports = [...(await response.text()).matchAll(/from "(?:\.\/)?([^"]+\.ts)"/g)];
     for (const [, imported = ""] of imports) await follow(imported);
   };
   await follow("main.ts");

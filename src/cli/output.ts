@@ -8,8 +8,8 @@ const OUTER_SPACE = /(?<=^|[/:])\s+|(?<!\s)\s+(?=[/:]|$)/g;
 
 /** A key for people. White space at its ends and beside its separators is escaped, or two keys would look the same. */
 export function keyText(key: string): string {
-  const escape = (space: string) => `\\u${space.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return oneLine(key).replace(OUTER_SPACE, (spaces) => spaces.replace(/\s/g, escape));
+  const escapeSpace = (space: string) => `\\u${space.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return oneLine(key).replace(OUTER_SPACE, (spaces) => spaces.replace(/\s/g, escapeSpace));
 }
 
 /** Formats rows as aligned columns, with the heading as first row. */

@@ -34,7 +34,7 @@ export function checkStates(
     const fields = parseJsonObject(value);
     if (fields === null)
       throw usageError(`${state} is no JSON object: give an object, or a key outside the prefix`);
-    if (!Object.hasOwn(fields, VERSION_FIELD)) (unversioned ??= []).push(key);
+    if (!Object.hasOwn(fields, VERSION_FIELD)) unversioned = [...(unversioned ?? []), key];
   }
   return unversioned;
 }

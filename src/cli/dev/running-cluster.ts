@@ -9,6 +9,7 @@ import type { ListedLock, LockRow, LockStore } from "../../store/ports.ts";
 import { LOCK_ROW_PREFIX } from "../../store/reserved-names.ts";
 import type { CliContext } from "../context.ts";
 import { takesConnections } from "../doctor/network.ts";
+import { interruptedError } from "../exit.ts";
 
 const POLL_MS = 200;
 /** Milliseconds within which a follower takes over a lock that is released or has expired. */
@@ -24,6 +25,17 @@ interface ClusterCheck {
 
 /** Throws `invalid_argument` if a cluster with any lock name runs on the tables, and the store's errors. */
 export async function refuseRunningCluster(
+  context: CliContext,
+  check: ClusterCheck,
+): Promise<void> {
+  try {
+    await checkLeaders(context, check);
+  } catch (error) {
+    throw context.stop.aborted ? interruptedError(error) : error;
+  }
+}
+
+async function checkLeaders(
   context: CliContext,
   { store: url, lockTable, logTable, joinsLocalNodes }: ClusterCheck,
 ): Promise<void> {

@@ -101,6 +101,6 @@ test.each([
 
 test("with an unusable store dev tells the cause once, and leaves no file", async () => {
   const { stdout, stderr } = await failedStart(freePortRange(4), "--store", "sqlite:/nowhere/x.db");
-  expect(stderr).toMatch(/^hedgerow dev: node \d did not start: .*nowhere.*\n$/);
+  expect(stderr).toMatch(/^hedgerow dev: SQLite file .*nowhere.*\n$/);
   expect(stdout).not.toContain("nowhere");
 });

@@ -81,6 +81,7 @@ class TokenFileReader {
   /** Why the file was invalid; null since a valid one took effect. */
   problem: string | null = null;
   #inUse: ListedToken[] = [];
+  #textInUse = "";
   #lastText = "";
   #unfinishedSince: number | null = null;
   #modeWarning: string | null = null;
@@ -93,7 +94,7 @@ class TokenFileReader {
 
   /** Throws `invalid_argument` for an invalid file. */
   async readFirst(): Promise<ListedToken[]> {
-    this.#lastText = await this.#readText();
+    this.#textInUse = this.#lastText = await this.#readText();
     this.#inUse = this.#parse(this.#lastText);
     return this.#inUse;
   }
@@ -113,11 +114,15 @@ class TokenFileReader {
       listed = remainingTokens(text ?? "", this.#inUse);
     }
     const now = this.context.clock.now();
-    const looksUnfinished = !isValid || this.#endsWithinToken(listed);
+    // An invalid file that has taken effect must not use up the time of its correction.
+    const isNew = (text ?? "") !== this.#textInUse;
+    const looksUnfinished = isNew && (!isValid || this.#endsWithinToken(listed));
     this.#unfinishedSince = looksUnfinished ? (this.#unfinishedSince ?? now) : null;
     const mustWait = this.#unfinishedSince !== null && now - this.#unfinishedSince < UNFINISHED_MS;
     if (!mustWait && (text ?? "") === this.#lastText) {
       this.#inUse = listed;
+      this.#textInUse = this.#lastText;
+      this.#unfinishedSince = null;
       if (isValid) this.problem = null;
     }
     this.#lastText = text ?? "";

@@ -134,6 +134,19 @@ describe("a token file", () => {
     tokens.close();
   });
 
+  test("that is half written while its typo is corrected locks nobody out", async () => {
+    await write(ALL);
+    const tokens = await openTokenFile(path, { clock, logger });
+    await write(`rw ${A}\nwr ${B}\n`);
+    await reload(8_000);
+    await write("");
+    await reload(4_000);
+    expect([A, LONG].map(tokens.permissionOf)).toEqual(["write", null]);
+    await reload(2_000);
+    expect(tokens.permissionOf(A)).toBeNull();
+    tokens.close();
+  });
+
   test("that is a pipe is read only once", async () => {
     await Bun.$`mkfifo -m 600 ${path}`;
     const writer = Bun.spawn(["sh", "-c", 'echo "$0" > "$1"', `rw ${A}`, path]);

@@ -1,5 +1,6 @@
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { usageError } from "../../errors.ts";
-import { encodingOf, ZERO_BYTES_PROBLEM } from "../../runtime/decode-text.ts";
+import { ZERO_BYTES_PROBLEM } from "../../runtime/decode-text.ts";
 
 const BYTE_ORDER_MARK = Buffer.from("\ufeff");
 const CARRIAGE_RETURN = 0x0d;
@@ -18,11 +19,10 @@ export async function readHead(chunks: AsyncIterator<Uint8Array>, length: number
 /** Converts a file in UTF-8 or UTF-16 to UTF-8 without a byte order mark. The caller must check UTF-8 itself. */
 export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
   const head = await readHead(chunks, BYTE_ORDER_MARK.length);
-  const encoding = encodingOf(head);
-  if (encoding === "utf-8") {
+  const encoding = getBOMEncoding(head);
+  if (encoding === null || encoding === "utf-8") {
     if (head.subarray(0, 2).includes(0)) throw usageError(`the input ${ZERO_BYTES_PROBLEM}`);
-    const hasMark = BYTE_ORDER_MARK.equals(head.subarray(0, BYTE_ORDER_MARK.length));
-    yield head.subarray(hasMark ? BYTE_ORDER_MARK.length : 0);
+    yield head.subarray(encoding === null ? 0 : BYTE_ORDER_MARK.length);
     return yield* chunks;
   }
   const decoder = new TextDecoder(encoding as "utf-16", { fatal: true });

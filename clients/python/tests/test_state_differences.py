@@ -215,7 +215,7 @@ def test_a_stored_field_that_the_type_lacks_gets_one_warning(caplog: pytest.LogC
     after_steps(
         Board,
         lambda _: None,
-        {**asdict(Board()), "takings": 5, "open": {name: {**asdict(Plain()), "note": 1} for name in "abc"}},
+        {"takings": 5, **asdict(Board()), "open": {name: {**asdict(Plain()), "note": 1} for name in "abc"}},
     )
     assert [each.split(",")[0] for each in caplog.messages] == [
         "the state of 'k/7' has the field 'takings'",

@@ -49,8 +49,8 @@ def test_an_async_watch_without_a_block_yields_the_writes_before_its_first_read(
             await cluster.transaction(put={key: "2"})
             await cluster.delete(key)
             entries = (entry async for batch in batches for entry in batch.entries)
-            values = asyncio.gather(*map(read_values, (plain, initial, entries)))
+            values = asyncio.gather(read_values(plain), read_values(initial), read_values(entries))
             await cluster.put(key, "end")
-            assert await values == EXPECTED
+            assert list(await values) == EXPECTED
 
     asyncio.run(main())

@@ -1,11 +1,9 @@
-import { clientOf } from "../../../src/client/client.ts";
 import { checkClientOptions } from "../../../src/client/client-options.ts";
 import { ClientTopics } from "../../../src/client/cluster/client-topics.ts";
 import { ClientWatches } from "../../../src/client/cluster/client-watches.ts";
 import { Calls } from "../../../src/client/transport/calls.ts";
 import { ClientFeeds, type UnreadLimits } from "../../../src/client/transport/feed/client-feeds.ts";
 import { NodeAddresses } from "../../../src/client/transport/node-addresses.ts";
-import { RequestChecker } from "../../../src/client/transport/request-checker.ts";
 import { TopicPublisher } from "../../../src/client/transport/topic-publisher.ts";
 import { silentLogger as logger } from "../../../src/observe/logger.ts";
 import { ProgramWaits } from "../../../src/portable/program-waits.ts";
@@ -48,7 +46,6 @@ export class SimulatedClient {
     const { signal: shutdown } = new AbortController();
     const http = this.network.send;
     const calls = new Calls({ ...options, http }, runtime, shutdown, { addresses, feeds });
-    const checker = new RequestChecker(null);
     this.watches = new ClientWatches({
       ...{ runtime, logger, shutdown },
       waits: new ProgramWaits(clock, shutdown, "the client is closed"),

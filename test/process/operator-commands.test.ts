@@ -168,11 +168,13 @@ test("`semaphore acquire` ends its command when the permit is revoked", async ()
   expect(stuck.stderr).toContain("it was revoked");
 });
 
-test("`lock release billing` says what it runs, and is quiet with --", async () => {
+test("`lock release billing` runs no command, unless it has --", async () => {
   const { server } = await withNode();
-  const { stderr } = await cli(["lock", "release", "true", ...server]);
-  expect(stderr).toContain('this runs "true" while it holds a lock named "release"');
-  expect((await cli(["lock", "release", ...server, "--", "true"])).stderr).toBe("");
+  const { code, stderr } = await cli(["lock", "release", "true", ...server]);
+  expect(code).toBe(2);
+  expect(stderr).toContain('this would run "true" under a lock named "release"');
+  const meant = await cli(["lock", "release", ...server, "--", "true"]);
+  expect(meant).toMatchObject({ code: 0, stderr: "" });
 });
 
 test("a leader that steps down ends its tasks first, and keeps its locks", async () => {

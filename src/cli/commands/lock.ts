@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { lockCalls } from "../../client/claims/claim-calls.ts";
+import { usageError } from "../../errors.ts";
 import { oneLine } from "../../observe/format.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
@@ -38,9 +39,10 @@ export default command({
   },
   async run(context, { lease, wait, label, release, ...servers }, [name = "", ...argv]) {
     if (VERBS.test(name) && !context.argv.includes("--")) {
-      const runs = `runs ${JSON.stringify(argv.join(" "))} while it holds a lock named "${name}"`;
-      const fix = 'to list or free locks, use "hedgerow locks" and "hedgerow locks revoke NAME"';
-      context.stderr.write(`hedgerow lock: warning: this ${oneLine(runs)}: ${fix}\n`);
+      const problem = `this would run ${JSON.stringify(argv.join(" "))} under a lock named "${name}"`;
+      const fix =
+        'to list or free locks, use "hedgerow locks" and "hedgerow locks revoke NAME"; to run a command, put -- before it';
+      throw usageError(`${oneLine(problem)}: ${fix}`);
     }
     const holder = label || `${hostname()} pid ${process.pid}`;
     const lock = { name, leaseMs: Math.round(lease), label: holder };

@@ -29,7 +29,7 @@ import { haveKeysOwners, impliedFlags } from "./implied-flags.ts";
 import { checkListenerAccess, checkListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
-import { checkClusterVariables, variableWarnings } from "./variable-warnings.ts";
+import { checkMistypedVariables, variableWarnings } from "./variable-warnings.ts";
 
 export default command({
   flags: {
@@ -133,7 +133,7 @@ async function serve(
   const config = { ...given, ...implied };
   await checkListeners(config);
   checkListenerAccess(config);
-  checkClusterVariables(context.argv, context.environment);
+  checkMistypedVariables(context.argv, context.environment);
   await using closing = new AsyncDisposableStack();
   const lines = stderrLog(context, config);
   const logger = startLog({ ...config, isDefaultStore: !isStoreGiven(context) }, lines);

@@ -10,23 +10,27 @@ const LONG_NAME = 5;
 const OPEN_VARIABLE = environmentName("open");
 /** The settings that decide which cluster a node joins. */
 const CLUSTER_SETTINGS = ["store", "lockName", "lockTable", "logTable"];
+/** The settings that decide who may call a node. Even on loopback, a proxy may pass on the calls of other machines. */
+const TOKEN_SETTINGS = ["clientTokens", "clientTokenFile"];
 
 /**
- * Throws `invalid_argument` if such a setting is missing, while a variable differs from its name by one letter. The node
- * would get ready, and grant the locks that its intended cluster grants too.
+ * Throws `invalid_argument` if such a setting is missing, while a variable differs from its name by one typing mistake.
+ * The node would get ready, and grant the locks that its intended cluster grants too, or serve anyone.
  */
-export function checkClusterVariables(argv: readonly string[], environment: Environment): void {
-  for (const key of CLUSTER_SETTINGS) {
+export function checkMistypedVariables(argv: readonly string[], environment: Environment): void {
+  const isGiven = (key: string) =>
+    environment[environmentName(key)] !== undefined || isTyped(argv, key);
+  const check = (key: string, effect: string) => {
     const meant = environmentName(key);
-    if (environment[meant] !== undefined || isTyped(argv, key)) continue;
     const name = Object.keys(environment).find(
       (each) => each.startsWith(PREFIX) && editDistance(each, meant) === 1,
     );
-    if (name === undefined) continue;
-    throw usageError(
-      `${name} is not a setting, so this node would be in another cluster: set ${meant}`,
-    );
-  }
+    if (name !== undefined)
+      throw usageError(`${name} is not a setting, so this node would ${effect}: set ${meant}`);
+  };
+  for (const key of CLUSTER_SETTINGS) if (!isGiven(key)) check(key, "be in another cluster");
+  if ([...TOKEN_SETTINGS, "open"].some(isGiven)) return;
+  for (const key of TOKEN_SETTINGS) check(key, "take calls without a token");
 }
 
 /** Returns a warning for each variable whose name is similar to that of a flag. Other programs may use the prefix. */
@@ -43,16 +47,19 @@ export function variableWarnings(environment: Environment, flags: FlagSet): stri
   });
 }
 
-/** Letters to insert, delete or replace. */
+/** Letters to insert, delete or replace, and pairs of neighbors to swap. */
 function editDistance(a: string, b: string): number {
+  let previous: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (const [i, letter] of [...a].entries()) {
     const next = [i + 1];
     for (const [j, other] of [...b].entries()) {
       const replaced = (row[j] ?? 0) + (letter === other ? 0 : 1);
-      next.push(Math.min(replaced, (row[j + 1] ?? 0) + 1, (next[j] ?? 0) + 1));
+      const isSwap = letter === b[j - 1] && other === a[i - 1];
+      const swapped = isSwap ? (previous[j - 1] ?? 0) + 1 : Infinity;
+      next.push(Math.min(replaced, swapped, (row[j + 1] ?? 0) + 1, (next[j] ?? 0) + 1));
     }
-    row = next;
+    [previous, row] = [row, next];
   }
   return row.at(-1) ?? 0;
 }

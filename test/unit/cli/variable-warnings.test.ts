@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { CLIENT_FLAGS, SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { variableWarnings } from "../../../src/cli/serve/variable-warnings.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
-import { ANY_PORTS, serve, startProcess } from "../../kit/cli/serve-kit.ts";
+import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const flags = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
 const warnings = (...names: string[]) =>
@@ -33,18 +33,31 @@ test("known variables, those of other programs and Kubernetes' service links are
   ).toEqual([]);
 });
 
+const OTHER_CLUSTER = "be in another cluster";
+const OPEN = "take calls without a token";
+
 test.each([
-  ["HEDGEROW_STOR", "HEDGEROW_STORE", "--store", "sqlite:a.db"],
-  ["HEDGEROW_LOCKNAME", "HEDGEROW_LOCK_NAME", "--lock-name", "orders"],
+  ["HEDGEROW_STOR", "HEDGEROW_STORE", OTHER_CLUSTER, "sqlite:a.db", "--store=sqlite:a.db"],
+  ["HEDGEROW_SOTRE", "HEDGEROW_STORE", OTHER_CLUSTER, "sqlite:a.db", "--store=sqlite:a.db"],
+  ["HEDGEROW_LOCKNAME", "HEDGEROW_LOCK_NAME", OTHER_CLUSTER, "orders", "--lock-name=orders"],
+  ["HEDGEROW_CLIENT_TOKEN", "HEDGEROW_CLIENT_TOKENS", OPEN, "rw x", "--open"],
+  [
+    "HEDGEROW_CLIENT_TOKENS_FILE",
+    "HEDGEROW_CLIENT_TOKEN_FILE",
+    OPEN,
+    "tokens",
+    "--client-tokens=rw 0123456789abcdef",
+  ],
 ])(
-  "%s is refused unless the setting is given, since the node would be in another cluster",
-  async (name, meant, flag, value) => {
+  "%s in place of %s is refused unless the setting is given, since the node would %s",
+  async (name, meant, effect, value, flag) => {
     const folder = await testFolder();
     const node = startProcess(["serve", ...ANY_PORTS], folder, { [name]: value });
     await node.waitForOutput(/serving|hedgerow serve:/);
     expect(node.stderr).toBe(
-      `hedgerow serve: ${name} is not a setting, so this node would be in another cluster: set ${meant}\n`,
+      `hedgerow serve: ${name} is not a setting, so this node would ${effect}: set ${meant}\n`,
     );
-    await serve(folder, [flag, value], undefined, { [name]: value });
+    const given = startProcess(["serve", ...ANY_PORTS, flag], folder, { [name]: value });
+    await given.waitForOutput(/serving/);
   },
 );

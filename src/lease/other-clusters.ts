@@ -1,11 +1,17 @@
-import type { CallOptions } from "../runtime/runtime.ts";
+import { HedgerowError } from "../errors.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { CallOptions, Clock } from "../runtime/runtime.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import { LOCK_ROW_PREFIX } from "../store/reserved-names.ts";
 import { OLDER_RELEASE_LEASE_MS } from "./older-release.ts";
+import { lockRowName } from "./row-name.ts";
 import { leaseTiming } from "./timing.ts";
 
 const MAX_NAMED = 3;
 const FIX = "if that is not intended, give all nodes the same lock name";
+const OUTER_QUOTES = /^["'`‘’“”]+|["'`‘’“”]+$/g;
+/** Pause between two reads of another cluster's lock, in milliseconds. */
+const READ_EVERY_MS = 100;
 
 /** Names of other clusters' locks in the same tables. Those clusters share the log with this one. */
 export async function otherLocks(
@@ -47,6 +53,38 @@ export async function otherClustersWarning(
   return `the lock table also has the ${clusters}, while this one is ${JSON.stringify(lockName)}: ${FIX}`;
 }
 
-function mayBeHeld({ ageMs, leaseMs }: LockRow): boolean {
-  return (ageMs ?? 0) < leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS).takeoverAgeMs;
+/** Returns a name without the quotes around it, which a file of variables may have left there. */
+export function withoutQuotes(name: string): string {
+  return name.trim().replace(OUTER_QUOTES, "");
+}
+
+/**
+ * Throws `wrong_cluster` if a running cluster has this lock name with other quotes, since the service would get two
+ * leaders. Only a renewal shows that a cluster runs: the holder of its row may have crashed.
+ */
+export async function checkQuotedLockName(
+  store: Pick<LockStore, "list" | "read">,
+  clock: Clock,
+  lockName: string,
+): Promise<void> {
+  for (const { name, row } of await otherLiveClusters(store, lockName)) {
+    if (withoutQuotes(name) !== withoutQuotes(lockName)) continue;
+    const endsAt = clock.now() + takeoverAgeMs(row);
+    while (clock.now() < endsAt) {
+      await sleep(clock, READ_EVERY_MS);
+      const next = await store.read(lockRowName(name));
+      if (next === null || !mayBeHeld(next) || next.heartbeatId === row.heartbeatId) continue;
+      const problem = `the lock name ${lockName} differs only by quotes from that of the running cluster ${name}`;
+      const fix = "give the same name, or stop all nodes before you change it";
+      throw new HedgerowError("wrong_cluster", `${problem}: ${fix}`);
+    }
+  }
+}
+
+function mayBeHeld(row: LockRow): boolean {
+  return (row.ageMs ?? 0) < takeoverAgeMs(row);
+}
+
+function takeoverAgeMs({ leaseMs }: LockRow): number {
+  return leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS).takeoverAgeMs;
 }

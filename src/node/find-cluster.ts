@@ -1,6 +1,6 @@
 import { agreeOnLease } from "../lease/cluster-lease.ts";
 import { findLockName } from "../lease/older-release.ts";
-import { otherClustersWarning } from "../lease/other-clusters.ts";
+import { checkQuotedLockName, otherClustersWarning } from "../lease/other-clusters.ts";
 import { findShardCount } from "../owners/cluster-sharding.ts";
 import { ClusterId } from "../peers/cluster-id.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -27,6 +27,7 @@ export async function findCluster(checked: FindOptions, store: Store | null, clo
       "the lock name keeps the white space around it, since a lock with this name exists";
     logger.warn(message, { lock: JSON.stringify(lockName) });
   }
+  await checkQuotedLockName(store.lock, clock, lockName);
   const onWait = (holder: string, leaseMs: number): void =>
     logger.info("the last leader has another lease: waiting until it renews or expires", {
       holder,

@@ -1,9 +1,8 @@
 import { usageError } from "../errors.ts";
+import { withoutQuotes } from "../lease/other-clusters.ts";
 import type { Logger } from "../observe/logger.ts";
 import { environmentVariable } from "../runtime/system.ts";
 import { findAdapter, SHARED_FORMS, shownStore } from "../store/open.ts";
-
-const OUTER_QUOTE = /^["'`‘’“”]|["'`‘’“”]$/;
 
 interface StartSettings {
   readonly store: string;
@@ -56,5 +55,6 @@ function withFirstLine(logger: Logger, writeFirstLine: () => void): Logger {
 }
 
 function hasQuotes(text: string | null | undefined): boolean {
-  return OUTER_QUOTE.test(text?.trim() ?? "");
+  const name = text?.trim() ?? "";
+  return withoutQuotes(name) !== name;
 }

@@ -35,6 +35,20 @@ test("names with quotes keep them, and get a warning", async () => {
   expect(stderr).toStartWith("hedgerow: the label “blue” includes its quotes");
 });
 
+test.each([
+  ["orders", '"orders"'],
+  ["'orders'", "orders"],
+])("beside the running cluster %s, a node with the lock name %s is refused", async (first, own) => {
+  const folder = await testFolder();
+  const start = (name: string) =>
+    startProcess(["serve", ...ANY_PORTS], folder, { HEDGEROW_LOCK_NAME: name });
+  await start(first).waitForOutput(/leading/);
+  const node = start(own);
+  await node.waitForOutput(/serving|hedgerow serve:/);
+  expect(node.stderr).toContain("differs only by quotes from that of the running cluster");
+  expect(await node.ended()).toBe(2);
+});
+
 test("quotes and spaces around a table or store are removed, without a warning", async () => {
   const log = await serveLog({
     HEDGEROW_LOCK_TABLE: '"locks" ',

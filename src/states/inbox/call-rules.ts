@@ -1,9 +1,11 @@
 // Computes the values of a queued call's row. Nothing here waits or writes.
 import { maskSecrets, storedError } from "../../runtime/secrets.ts";
-import { FAILED_AFTER } from "../../store/inbox-admin-ports.ts";
 import type { CallProgress, StoredCall, WaitingCall } from "../../store/inbox-ports.ts";
 import { MAX_UNENDED, PLAIN_RETRIES, pauseAfter } from "../alarm-retries.ts";
 import { FIRST_PAUSE_MS } from "../stored-alarm.ts";
+
+/** A row has no column for the crashes beside other handlers, so its number of attempts limits them. */
+const SURE_CRASH_EVERY = 10;
 
 /** Milliseconds that the handler of a queued call may take. */
 export const CALL_TIMEOUT_MS = 30_000;
@@ -58,13 +60,13 @@ export function isDeciding({ unended }: Counts): boolean {
 /**
  * Returns the values to store before an attempt. They count it as crashed in advance, since a crash may leave no chance
  * to write. After two crashes in a row, a third stops the call only if it ran alone (`isAlone`), since another handler
- * may otherwise be the cause. If it does not run alone, `attempts` is raised instead. From the tenth attempt on the
- * third crash always counts, or a call that kills a busy process would do so for ever.
+ * may otherwise be the cause. If it does not run alone, `attempts` is raised instead. In each tenth attempt the third
+ * crash counts all the same, or a call that kills a busy process would do so for ever.
  */
 export function begunProgress(call: StoredCall, isAlone: boolean): CallProgress {
   const { attempts, unended, error } = call;
   const counts =
-    isDeciding(call) && !isAlone && attempts + 1 < FAILED_AFTER
+    isDeciding(call) && !isAlone && (attempts + 1) % SURE_CRASH_EVERY !== 0
       ? { attempts: attempts + 1, unended }
       : { attempts, unended: unended + 1 };
   return { ...counts, error, dueInMs: FIRST_PAUSE_MS };

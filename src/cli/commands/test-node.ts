@@ -36,6 +36,12 @@ const FLAGS = withoutVariables({
     hidden: true,
     help: "take the database from HEDGEROW_STORE, since all users can read a password in the arguments",
   },
+  alone: {
+    ...values.SWITCH,
+    section: SERVE_FLAGS.store.section,
+    hidden: true,
+    help: "also refuse a cluster on this machine's loopback, which may be real or of other test nodes",
+  },
 });
 
 export default command({
@@ -58,8 +64,9 @@ export default command({
 /** Prints the node's URL when the node is ready. */
 async function runTestNode(context: CliContext, config: Config<typeof FLAGS>): Promise<void> {
   const given = config.storeFromEnv ? (context.environment.HEDGEROW_STORE ?? "") : config.store;
+  const joinsLocalNodes = !config.alone;
   if (given !== null)
-    await refuseRunningCluster(context, { ...config, store: given, joinsLocalNodes: true });
+    await refuseRunningCluster(context, { ...config, store: given, joinsLocalNodes });
   const folder = mkdtempSync(join(tmpdir(), "hedgerow-test-node-"));
   const removeFolder = () => rmSync(folder, { recursive: true, force: true });
   context.force.addEventListener("abort", removeFolder);

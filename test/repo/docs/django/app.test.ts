@@ -199,6 +199,16 @@ queue_call(Slow, 3, Slow.work, 600)`,
   },
 );
 
+shopTest("dev refuses the database of a real node on this machine's loopback", async (shop) => {
+  const { PGUSER, PGPORT, PGDATABASE } = shop.env;
+  const store = `postgres://${PGUSER}@127.0.0.1:${PGPORT}/${PGDATABASE}?schema=hedgerow`;
+  await serve(await temporaryFolder(), ["--store", store, "--workers", "--lease", "8s"]);
+  const dev = shop.start(commandOf("develop"), "--noreload");
+  await untilShowing(dev, () => /a cluster runs|A node runs|did not start/.test(outputOf(dev)));
+  expect(outputOf(dev)).toContain("a cluster runs on");
+  expect(await dev.ended()).toBe(1);
+});
+
 shopTest("without a node or a token, the error names the app's own fix", async (shop) => {
   const read = "from hedgerow.django import cluster; cluster.get('a', timeout=3)";
   expect(await shop.shell(read, 1)).toContain('as with "manage.py hedgerow dev"');

@@ -71,7 +71,7 @@ class Command(BaseCommand):
                 flags += ["--store", f"sqlite:{project_folder() / 'hedgerow.db'}"]
                 place = "hedgerow.db. Without PostgreSQL, queue_call fails"
             try:
-                command = [*_find_command(), "test-node", *flags]
+                command = [*_find_command(), "test-node", "--alone", *flags]
             except RuntimeError as error:
                 raise CommandError(error) from None
             # In its own session the node outlasts Ctrl-C, so the worker can detach. It stops when its stdin ends.

@@ -9316,12 +9316,20 @@ function secondsOf(duration) {
 // src/api/checks/cron-expression.ts
 var MONTHS = "january february march april may june july august september october november december";
 var WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
-var DAY = { name: "day", min: 1, max: 31, size: 31 };
+var daysInHours = (days) => `${days * 24}h`;
+var DAY = { name: "day", min: 1, max: 31, size: 31, duration: daysInHours };
 var MONTH = { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") };
-var WEEKDAY = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
+var WEEKDAY = {
+  name: "weekday",
+  min: 0,
+  max: 7,
+  size: 7,
+  duration: daysInHours,
+  names: WEEKDAYS.split(" ")
+};
 var FIELDS2 = [
-  { name: "minute", min: 0, max: 59, size: 60 },
-  { name: "hour", min: 0, max: 23, size: 24 },
+  { name: "minute", min: 0, max: 59, size: 60, duration: (step) => `${step}m` },
+  { name: "hour", min: 0, max: 23, size: 24, duration: (step) => `${step}h` },
   DAY,
   MONTH,
   WEEKDAY
@@ -9331,7 +9339,6 @@ var MAX_STEP = 127;
 var ITEM = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/;
 var MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 var NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
-var LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
 var UNSUPPORTED = [
   [/^@reboot$/i, "@reboot", "call the job at the program's start, or in whileLocked"],
   [/^(CRON_)?TZ=/, "a zone in the expression", "give the zone as the schedule's option"],
@@ -9433,16 +9440,17 @@ class CronParser {
       return value;
     throw this.#valueError(field, text);
   }
-  #step({ name, size }, text) {
+  #step({ name, size, duration }, text) {
     const step = numberOf(text);
     if (!(step >= 1))
       throw this.#error(`give a step of 1 or more, not ${JSON.stringify(text)}`);
     if (step <= size)
       return step;
     const problem = `a step cannot span more than ${size} ${name}s`;
+    const fix = duration === undefined ? "give the possible months, and let the job check the date" : `give an interval, as in "@every ${duration(step)}"`;
     if (step > MAX_STEP)
-      throw this.#error(`${problem}, so ${LONG_STEP_FIX}`);
-    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${LONG_STEP_FIX}`);
+      throw this.#error(`${problem}, so ${fix}`);
+    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${fix}`);
     return step;
   }
   #dayFields(days, weekdays) {

@@ -15,6 +15,8 @@ interface Field {
   readonly max: number;
   /** Number of different values. */
   readonly size: number;
+  /** The duration of a step, as `@every` takes it. Months have none. */
+  readonly duration?: (step: number) => string;
   /** Names of the values, from `min` on. The first three letters are a name, too. */
   readonly names?: readonly string[];
 }
@@ -22,12 +24,20 @@ interface Field {
 const MONTHS =
   "january february march april may june july august september october november december";
 const WEEKDAYS = "sunday monday tuesday wednesday thursday friday saturday";
-const DAY: Field = { name: "day", min: 1, max: 31, size: 31 };
+const daysInHours = (days: number): string => `${days * 24}h`;
+const DAY: Field = { name: "day", min: 1, max: 31, size: 31, duration: daysInHours };
 const MONTH: Field = { name: "month", min: 1, max: 12, size: 12, names: MONTHS.split(" ") };
-const WEEKDAY: Field = { name: "weekday", min: 0, max: 7, size: 7, names: WEEKDAYS.split(" ") };
+const WEEKDAY: Field = {
+  name: "weekday",
+  min: 0,
+  max: 7,
+  size: 7,
+  duration: daysInHours,
+  names: WEEKDAYS.split(" "),
+};
 const FIELDS: readonly Field[] = [
-  { name: "minute", min: 0, max: 59, size: 60 },
-  { name: "hour", min: 0, max: 23, size: 24 },
+  { name: "minute", min: 0, max: 59, size: 60, duration: (step) => `${step}m` },
+  { name: "hour", min: 0, max: 23, size: 24, duration: (step) => `${step}h` },
   DAY,
   MONTH,
   WEEKDAY,
@@ -42,7 +52,6 @@ const ITEM = /^([^-/]+)(?:-([^-/]+))?(?:\/([^/]+))?$/;
 const MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const NICKNAME = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/i;
 
-const LONG_STEP_FIX = 'give an interval, as in "@every 90m"';
 /** Syntax of other schedulers: its pattern, its name, and a way around. */
 const UNSUPPORTED: readonly (readonly [RegExp, string, string])[] = [
   [/^@reboot$/i, "@reboot", "call the job at the program's start, or in whileLocked"],
@@ -144,13 +153,17 @@ class CronParser {
     throw this.#valueError(field, text);
   }
 
-  #step({ name, size }: Field, text: string): number {
+  #step({ name, size, duration }: Field, text: string): number {
     const step = numberOf(text);
     if (!(step >= 1)) throw this.#error(`give a step of 1 or more, not ${JSON.stringify(text)}`);
     if (step <= size) return step;
     const problem = `a step cannot span more than ${size} ${name}s`;
-    if (step > MAX_STEP) throw this.#error(`${problem}, so ${LONG_STEP_FIX}`);
-    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${LONG_STEP_FIX}`);
+    const fix =
+      duration === undefined
+        ? "give the possible months, and let the job check the date"
+        : `give an interval, as in "@every ${duration(step)}"`;
+    if (step > MAX_STEP) throw this.#error(`${problem}, so ${fix}`);
+    this.#problems.add(`does not run every ${step} ${name}s, since ${problem}: ${fix}`);
     return step;
   }
 

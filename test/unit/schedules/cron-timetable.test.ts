@@ -87,6 +87,16 @@ test.each([
 });
 
 test.each([
+  ["*/100 * * * *", '"@every 100m"'],
+  ["0 */36 * * *", '"@every 36h"'],
+  ["0 0 */45 * *", '"@every 1080h"'],
+  ["0 0 * * */14", '"@every 336h"'],
+  ["0 0 1 */18 *", "let the job check the date"],
+])("the fix for the long step of %p keeps its length", (cron, fix) => {
+  expect(parseCron(cron).mistakes).toEqual([expect.stringContaining(fix)]);
+});
+
+test.each([
   ["0 0 L-1 * *", /L with an offset, a range or a step is not supported: give L alone/],
   ["0 0 25-L * *", /L with an offset, a range or a step is not supported/],
   ["0 0 LW * *", /W, the nearest working day, is not supported: give/],

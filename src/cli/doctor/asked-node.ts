@@ -95,6 +95,10 @@ export class AskedNode {
   }
 
   #tokenError(cause: HedgerowError): HedgerowError {
+    const { token, tokenFile } = this.choice;
+    const isSent = Boolean(token ?? tokenFile ?? this.context.environment.HEDGEROW_TOKEN);
+    // The node's error then says why it refuses the token.
+    if (isSent) return cause;
     const message = this.isLocal
       ? `the node on ${this.flags.httpAddr} asks for a token: give its --client-token-file, or set HEDGEROW_TOKEN`
       : "the node of --server asks for a token: give --token-file, or set HEDGEROW_TOKEN";

@@ -76,6 +76,10 @@ test("a client with an rw token can write, one with an ro token can read, others
   const refused = await cli(["doctor", ...address]);
   expect(refused).toMatchObject({ code: 1, stdout: "" });
   expect(refused.stderr).toContain("asks for a token: give its --client-token-file");
+  expect(await run("rw", ["doctor"])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("use a token that the node lists now"),
+  });
   const checked = await cli(["doctor", ...address, "--client-token-file", tokens]);
   expect(checked.stdout).toContain("is served by the node");
 });

@@ -1,4 +1,5 @@
 import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
+import { HOLD_FIX, HOLD_PROBLEM } from "../../store/restore-hold.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
@@ -50,6 +51,7 @@ export default command({
         ...(status.scope !== undefined && { scope: status.scope }),
         ...(goLeader !== "" && { goLeader }),
         ...(problem !== "" && { problem }),
+        ...(status.restoreHold && { restoreHold: true }),
         logFormat,
         members: membersJson(status),
         ...(attach && { attach: attachReportJson(attach) }),
@@ -59,6 +61,7 @@ export default command({
       return;
     }
     const warnings = [
+      status.restoreHold ? [HOLD_PROBLEM, HOLD_FIX] : null,
       ownerlessKeysProblem(status),
       ...cutLinkProblems(workers?.cutLinks ?? []),
       ...(workers?.prefixes.map((prefix) => noWorkerProblem(prefix, attach)) ?? []),

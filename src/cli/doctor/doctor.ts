@@ -91,10 +91,12 @@ export default command({
       hasOwnLeader ? storage.leader : undefined,
       answered?.attach?.nodes,
     );
-    const canReadStore = running !== null && storage.findings.every(({ ok }) => ok);
+    const isHeld = running?.restoreHold === true;
+    const canReadStore =
+      running !== null && storage.findings.every(({ ok, check }) => ok || check === "restore");
     const findings = [
       ...storage.findings,
-      ...checkRestoreHold(running?.restoreHold === true, storage.findings),
+      ...checkRestoreHold(isHeld, storage.findings),
       passed("time zones", describeZoneRules()),
       ...checkClocks(clock, storage.writtenMs),
       ...(node.isLocal && !node.isWaiting ? await checkPorts(config, running, clock) : []),
@@ -112,7 +114,7 @@ export default command({
       ...(running === null
         ? []
         : await asking.race(checkNodeAlarms(context, node.choice, running))),
-      ...(canReadStore ? await asking.race(checkInbox(context, node.choice)) : []),
+      ...(canReadStore ? await asking.race(checkInbox(context, node.choice, isHeld)) : []),
       ...(canReadStore ? await asking.race(checkSharedSchedules(context, node.choice)) : []),
     ];
     asking.check(); // a signal fails the checks that it interrupts

@@ -7,6 +7,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
 import { LATE_SECONDS } from "../../states/inbox/admin/listed-call.ts";
+import { HOLD_FIX } from "../../store/restore-hold.ts";
 import { type ServerChoice, withClient } from "../client.ts";
 import type { CliContext } from "../context.ts";
 import { oldestText, waitingText } from "../inbox/call-output.ts";
@@ -14,11 +15,18 @@ import { lacksInboxService } from "../inbox/older-nodes.ts";
 
 const TIMEOUT_MS = 5_000;
 
-/** Checks that services can queue calls, and that those take effect. A cluster without queued calls has no findings. */
-export async function checkInbox(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
+/**
+ * Checks that services can queue calls, and that those take effect. A cluster without queued calls has no findings.
+ * `isHeld`: whether the calls wait for their release after a restore.
+ */
+export async function checkInbox(
+  context: CliContext,
+  choice: ServerChoice,
+  isHeld: boolean,
+): Promise<Finding[]> {
   const calls = { ...choice, timeout: TIMEOUT_MS, once: true };
   try {
-    return await withClient(context, calls, readFindings);
+    return await withClient(context, calls, (client) => readFindings(client, isHeld));
   } catch (error) {
     if (lacksInboxService(error)) return [];
     // For example, the nodes lack their rights on the table. They then deliver no call.
@@ -31,19 +39,22 @@ export async function checkInbox(context: CliContext, choice: ServerChoice): Pro
   }
 }
 
-async function readFindings(client: FullClient): Promise<Finding[]> {
+async function readFindings(client: FullClient, isHeld: boolean): Promise<Finding[]> {
   const counts = await client.countQueuedCalls({ askProblems: true });
   const setup = (counts.setup?.problems ?? []).map(({ problem, fix, isWarning }) =>
     isWarning ? passed("inbox", `warning: ${problem}: ${fix}`) : failed("inbox", problem, fix),
   );
-  return counts.hasInbox ? [...setup, ...(await checkCalls(client, counts))] : setup;
+  return counts.hasInbox ? [...setup, ...(await checkCalls(client, counts, isHeld))] : setup;
 }
 
 async function checkCalls(
   client: FullClient,
   { prefixes, unserved }: CountQueuedCallsResponse,
+  isHeld: boolean,
 ): Promise<Finding[]> {
-  const problems = (await Promise.all(prefixes.map((each) => readProblems(client, each)))).flat();
+  const problems = (
+    await Promise.all(prefixes.map((each) => readProblems(client, each, isHeld)))
+  ).flat();
   if (unserved?.waiting) {
     const problem = `${waitingText(unserved)} waiting under no state prefix of any cluster, the oldest ${oldestText(unserved)}`;
     const fix =
@@ -55,7 +66,11 @@ async function checkCalls(
   return [passed("inbox", `${waiting} waiting, none late, stopped or rejected`)];
 }
 
-async function readProblems(client: FullClient, counts: QueuedCallCounts): Promise<Finding[]> {
+async function readProblems(
+  client: FullClient,
+  counts: QueuedCallCounts,
+  isHeld: boolean,
+): Promise<Finding[]> {
   const { prefix, waiting, stopped, rejected, oldestSeconds, oldestKey } = counts;
   const fix = 'read the errors with "hedgerow inbox", then retry or discard the calls';
   const problems: Finding[] = [];
@@ -66,7 +81,7 @@ async function readProblems(client: FullClient, counts: QueuedCallCounts): Promi
     const problem = `${waitingText(counts)} waiting under ${prefix}, the oldest ${oldestText(counts)}`;
     const [first] = (await client.listQueuedCalls({ key: oldestKey, limit: 1 })).calls;
     const cause = first?.error ? ` (${first.error.split("\n", 1)[0]})` : "";
-    problems.push(failed("inbox", problem + cause, fixOfLateCall(first)));
+    problems.push(failed("inbox", problem + cause, isHeld ? HOLD_FIX : fixOfLateCall(first)));
   }
   if (rejected > 0)
     problems.push(passed("inbox", `warning: ${rejected} rejected under ${prefix}: ${fix}`));

@@ -3,5 +3,5 @@ import { holdCommand } from "./hold-command.ts";
 export default holdCommand(false, (store, isChanged) =>
   isChanged
     ? `released the alarms, queued calls and cron jobs of ${store}: running nodes start them within seconds`
-    : `${store} holds nothing`,
+    : `nothing was released, since no work of ${store} is held`,
 );

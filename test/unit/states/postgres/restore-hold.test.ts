@@ -5,7 +5,7 @@ import { silentLogger } from "../../../../src/observe/logger.ts";
 import { ALARM_ROWS } from "../../../../src/states/stored-alarm.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
-import { inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
+import { INBOX, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { restoreDump } from "../../../kit/postgres/services.ts";
@@ -47,6 +47,7 @@ async function storeWork(server: PostgresServer): Promise<string> {
   await node.put(`${ALARM_ROWS}lists/due`, JSON.stringify({ at: Date.now() - 60_000 }));
   await node.stop();
   await database.queue("lists/queued", '"queued call"');
+  await database.owner(`UPDATE ${INBOX} SET queued_at = queued_at - interval '1 minute'`);
   return database.url;
 }
 
@@ -98,6 +99,11 @@ describeWithPostgres("the hold after a restore", () => {
       const { code, stdout } = await cli(["doctor", ...flags]);
       expect([code, stdout.match(/^FAIL +restore .*restore release/gm)?.length]).toEqual([1, 1]);
     }
+    await until("doctor gives the release as the fix for the late call", async () => {
+      const { stdout } = await cli(["doctor", "--server", second.url, "--store", store]);
+      return /^FAIL +inbox .*restore release/m.test(stdout);
+    });
+    expect((await cli(["status", "--server", first.url])).stdout).toContain(RELEASE);
     await Bun.sleep(2_500); // both jobs have been due
     expect([await first.metric(), await second.metric(), [...ran]]).toEqual(["1", "1", []]);
     expect(second.log()).toContain(RELEASE);

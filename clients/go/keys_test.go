@@ -51,7 +51,9 @@ func TestDeleteKeepsHistoryAndPurgeRemovesIt(t *testing.T) {
 	expect(t, maps.Collect(client.Keys(ctx, "gone/")), "map[gone/c:<nil>]")
 	expect(t, must(client.DeletePrefix(ctx, "gone/")), 1)
 	expect(t, has(ctx, client, "gone/c"), false)
-	expectError(t, errOf(client.PurgePrefix(ctx, "gone")), hedgerow.ErrInvalidArgument, "partial")
+	// The client itself must refuse, since a node of 0.11.0 does not. No node names Go's option.
+	expectError(t, errOf(client.PurgePrefix(ctx, "gone")), hedgerow.ErrInvalidArgument, "the option Partial")
+	expectError(t, errOf(client.DeletePrefix(ctx, "gone")), hedgerow.ErrInvalidArgument, "the option Partial")
 	expectError(t, errOf(client.Purge(ctx, "gone", hedgerow.Partial())), hedgerow.ErrInvalidArgument, "no option Partial")
 	expect(t, must(client.DeletePrefix(ctx, "gone/x", hedgerow.Partial())), 0)
 	expect(t, must(client.PurgePrefix(ctx, "gone/x", hedgerow.Partial())), 0)

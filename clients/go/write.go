@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -266,10 +267,21 @@ func (c *Client) Purge(ctx context.Context, key string, options ...WriteOption) 
 		&pb.PurgeRequest{Key: key, Id: w.id, IfVersion: w.ifVersion, Fence: w.fence(), DirectWrite: w.direct}))
 }
 
+// newPrefixWrite also checks the prefix's ending, since a node of 0.11.0 takes any.
+func newPrefixWrite(what, prefix string, options []WriteOption) (*write, error) {
+	w, err := newWrite(what, options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	if err != nil || w.partial != nil || prefix == "" || strings.HasSuffix(prefix, "/") || strings.HasSuffix(prefix, ":") {
+		return w, err
+	}
+	end := prefix[max(0, len(prefix)-200):]
+	return nil, usageError("%s: the prefix %q does not end with / or :, so it also matches %q: add the separator, or the option Partial",
+		what, end, end+"0")
+}
+
 // DeletePrefix deletes all keys with a prefix, and returns their number. After an error some may be deleted: call it
 // again. The prefix must end with "/" or ":". It takes the options [Fence], [DirectWrite] and [Partial].
 func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...WriteOption) (int, error) {
-	w, err := newWrite("DeletePrefix", options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	w, err := newPrefixWrite("DeletePrefix", prefix, options)
 	if err != nil {
 		return 0, err
 	}
@@ -280,7 +292,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...Wri
 
 // PurgePrefix works like [Client.DeletePrefix], and also removes the histories.
 func (c *Client) PurgePrefix(ctx context.Context, prefix string, options ...WriteOption) (int, error) {
-	w, err := newWrite("PurgePrefix", options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	w, err := newPrefixWrite("PurgePrefix", prefix, options)
 	if err != nil {
 		return 0, err
 	}

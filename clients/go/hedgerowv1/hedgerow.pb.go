@@ -8071,6 +8071,8 @@ type AddStatePrefixRequest struct {
 	// Milliseconds for which the prefix keeps a replaced or deleted state, from a minute to 3,650 days. Also applies to
 	// a prefix that exists. Absent: no change, which is a minute for a new prefix. Nodes before 0.9.0 ignore it.
 	KeepHistoryMs *float64 `protobuf:"fixed64,3,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`
+	// Allows `trim_history` for a new prefix that does not end with `/` or `:`. Then `orders/1` includes `orders/10`.
+	Partial       *bool `protobuf:"varint,4,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8124,6 +8126,13 @@ func (x *AddStatePrefixRequest) GetKeepHistoryMs() float64 {
 		return *x.KeepHistoryMs
 	}
 	return 0
+}
+
+func (x *AddStatePrefixRequest) GetPartial() bool {
+	if x != nil && x.Partial != nil {
+		return *x.Partial
+	}
+	return false
 }
 
 type AddStatePrefixResponse struct {
@@ -8749,10 +8758,12 @@ func (x *AlarmStatus) GetRetrying() bool {
 
 type RetryAlarmsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only the alarms of keys that begin with this text. Empty: all.
+	// Only the alarms of keys that begin with this text, which must end with `/` or `:`, or be a state prefix. Empty: all.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// `next` of the previous page. Empty: the first page.
-	After         string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	// Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+	Partial       *bool `protobuf:"varint,3,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8799,6 +8810,13 @@ func (x *RetryAlarmsRequest) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *RetryAlarmsRequest) GetPartial() bool {
+	if x != nil && x.Partial != nil {
+		return *x.Partial
+	}
+	return false
 }
 
 type RetryAlarmsResponse struct {
@@ -16101,10 +16119,13 @@ type RetryQueuedCallsRequest struct {
 	// The call to retry. A rejected call gets a new id, and runs after the key's waiting calls. Default: the key's calls
 	// that have an error and were not rejected.
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	// Retries the calls of all keys that begin with this text, if they have an error and were not rejected.
+	// Retries the calls of all keys that begin with this text, if they have an error and were not rejected. It must end
+	// with `/` or `:`, or be a state prefix.
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// With `prefix`: `next` of the previous page. Empty for the first page.
-	After         string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	After string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	// Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+	Partial       *bool `protobuf:"varint,5,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16165,6 +16186,13 @@ func (x *RetryQueuedCallsRequest) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *RetryQueuedCallsRequest) GetPartial() bool {
+	if x != nil && x.Partial != nil {
+		return *x.Partial
+	}
+	return false
 }
 
 type RetryQueuedCallsResponse struct {
@@ -17183,12 +17211,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"msByPrefix\x1a=\n" +
 	"\x0fMsByPrefixEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x93\x01\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xbe\x01\n" +
 	"\x15AddStatePrefixRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n" +
 	"\ftrim_history\x18\x02 \x01(\bR\vtrimHistory\x12+\n" +
-	"\x0fkeep_history_ms\x18\x03 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
-	"\x10_keep_history_ms\"o\n" +
+	"\x0fkeep_history_ms\x18\x03 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01\x12\x1d\n" +
+	"\apartial\x18\x04 \x01(\bH\x01R\apartial\x88\x01\x01B\x12\n" +
+	"\x10_keep_history_msB\n" +
+	"\n" +
+	"\b_partial\"o\n" +
 	"\x16AddStatePrefixResponse\x12\x14\n" +
 	"\x05added\x18\x01 \x01(\bR\x05added\x12+\n" +
 	"\x0fkeep_history_ms\x18\x02 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
@@ -17233,10 +17264,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04name\x18\x06 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n" +
 	"\bretrying\x18\a \x01(\bH\x01R\bretrying\x88\x01\x01B\a\n" +
 	"\x05_nameB\v\n" +
-	"\t_retrying\"B\n" +
+	"\t_retrying\"m\n" +
 	"\x12RetryAlarmsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\tR\x05after\"\x88\x01\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1d\n" +
+	"\apartial\x18\x03 \x01(\bH\x00R\apartial\x88\x01\x01B\n" +
+	"\n" +
+	"\b_partial\"\x88\x01\n" +
 	"\x13RetryAlarmsResponse\x12\x18\n" +
 	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x127\n" +
@@ -17823,12 +17857,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x05phase\x18\x04 \x01(\tR\x05phase\x122\n" +
 	"\x06queued\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x06queued\x12\x1a\n" +
 	"\battempts\x18\x06 \x01(\rR\battempts\x12\x14\n" +
-	"\x05error\x18\a \x01(\tR\x05error\"i\n" +
+	"\x05error\x18\a \x01(\tR\x05error\"\x94\x01\n" +
 	"\x17RetryQueuedCallsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06prefix\x18\x03 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05after\x18\x04 \x01(\tR\x05after\"H\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x1d\n" +
+	"\apartial\x18\x05 \x01(\bH\x00R\apartial\x88\x01\x01B\n" +
+	"\n" +
+	"\b_partial\"H\n" +
 	"\x18RetryQueuedCallsResponse\x12\x18\n" +
 	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\"h\n" +
@@ -18691,6 +18728,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[125].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[127].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[129].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[132].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{
@@ -18732,6 +18770,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[230].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[233].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[240].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -5865,6 +5865,12 @@ type AddStatePrefixRequest = Message<"hedgerow.v1.AddStatePrefixRequest"> & {
      * @generated from field: optional double keep_history_ms = 3;
      */
     keepHistoryMs?: number | undefined;
+    /**
+     * Allows `trim_history` for a new prefix that does not end with `/` or `:`. Then `orders/1` includes `orders/10`.
+     *
+     * @generated from field: optional bool partial = 4;
+     */
+    partial?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AddStatePrefixRequest.
@@ -6147,7 +6153,7 @@ declare const AlarmStatusSchema: GenMessage<AlarmStatus>;
  */
 type RetryAlarmsRequest = Message<"hedgerow.v1.RetryAlarmsRequest"> & {
     /**
-     * Only the alarms of keys that begin with this text. Empty: all.
+     * Only the alarms of keys that begin with this text, which must end with `/` or `:`, or be a state prefix. Empty: all.
      *
      * @generated from field: string prefix = 1;
      */
@@ -6158,6 +6164,12 @@ type RetryAlarmsRequest = Message<"hedgerow.v1.RetryAlarmsRequest"> & {
      * @generated from field: string after = 2;
      */
     after: string;
+    /**
+     * Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+     *
+     * @generated from field: optional bool partial = 3;
+     */
+    partial?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RetryAlarmsRequest.
@@ -9471,7 +9483,8 @@ type RetryQueuedCallsRequest = Message<"hedgerow.v1.RetryQueuedCallsRequest"> & 
      */
     id: string;
     /**
-     * Retries the calls of all keys that begin with this text, if they have an error and were not rejected.
+     * Retries the calls of all keys that begin with this text, if they have an error and were not rejected. It must end
+     * with `/` or `:`, or be a state prefix.
      *
      * @generated from field: string prefix = 3;
      */
@@ -9482,6 +9495,12 @@ type RetryQueuedCallsRequest = Message<"hedgerow.v1.RetryQueuedCallsRequest"> & 
      * @generated from field: string after = 4;
      */
     after: string;
+    /**
+     * Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+     *
+     * @generated from field: optional bool partial = 5;
+     */
+    partial?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RetryQueuedCallsRequest.

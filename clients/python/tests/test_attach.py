@@ -356,7 +356,7 @@ def test_a_write_with_the_none_of_an_unowned_key_as_its_fence_is_refused(server:
             lambda: node.update("k", lambda _: "2", fence=None),
             lambda: node.transaction(put={"k": "2"}, fence=None),
             lambda: node.delete("k", fence=None),
-            lambda: node.delete_prefix("k", fence=None),
+            lambda: node.delete_prefix("k/", fence=None),
         ]
         for write in writes:
             with pytest.raises(TypeError, match="fence is None"):

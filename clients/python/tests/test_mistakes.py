@@ -96,6 +96,13 @@ def test_a_wrong_argument_raises_and_writes_nothing(
     assert cluster.get("never") is None
 
 
+@pytest.mark.parametrize("purge", [False, True])
+def test_a_prefix_without_a_separator_is_refused_before_any_node_gets_it(purge: bool) -> None:
+    nowhere = hedgerow.connect(f"http://127.0.0.1:{free_port()}", timeout=1)
+    with nowhere, raises("invalid_argument", "partial=True"):
+        nowhere.delete_prefix("customers/7", purge=purge)
+
+
 def test_a_lock_or_semaphore_that_is_entered_twice_names_the_fix(cluster: hedgerow.Cluster) -> None:
     lock, semaphore = cluster.lock("twice", lease=LONG), cluster.semaphore("twice", 2)
     with lock, semaphore as permit:

@@ -24,7 +24,7 @@ export default command({
       if (!statePrefixes.includes(prefix)) checkWholePrefix(prefix, config.partial);
       let after = "";
       do {
-        const page = await client.retryAlarms({ prefix, after });
+        const page = await client.retryAlarms({ prefix, after, partial: config.partial });
         retried += page.retried;
         if (page.skipped !== undefined) skipped.push(page.skipped);
         after = page.next;

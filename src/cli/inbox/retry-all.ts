@@ -16,7 +16,7 @@ export default command({
     await withBulkClient(context, config, async (client) => {
       let after = "";
       do {
-        const page = await client.retryQueuedCalls({ prefix, after });
+        const page = await client.retryQueuedCalls({ prefix, after, partial: config.partial });
         retried += page.retried;
         after = page.next;
       } while (after !== "");

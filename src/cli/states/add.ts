@@ -30,7 +30,7 @@ export default command({
       const isPartial = partialPrefixProblem(prefix) !== null;
       if (isPartial && !(await client.statePrefixes({})).prefixes.includes(prefix))
         checkWholePrefix(prefix, config.partial);
-      const request = { prefix, trimHistory: config.trimHistory };
+      const request = { prefix, trimHistory: config.trimHistory, partial: config.partial };
       if (keepHistoryMs === undefined) return await client.addStatePrefix(request);
       // An older node would add the prefix, and ignore the time.
       if ((await client.statePrefixes({})).history === undefined) throw olderNodeError();

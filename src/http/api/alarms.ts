@@ -4,12 +4,13 @@ import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../states/alarms/listed-alarm.ts";
+import { checkChangedPrefix } from "./check-changed-prefix.ts";
 
 const { method } = HedgerowService;
 
 /** Handlers that count, list and retry alarms. A node without a log table has none. `callerOf` gives a client's address. */
 export function alarmRoutes(
-  parts: Pick<ClientParts, "alarms" | "logger">,
+  parts: Pick<ClientParts, "alarms" | "logger" | "statePrefixes">,
   callerOf: (call: ServedCall) => string,
 ): PeerRoute[] {
   return [
@@ -20,7 +21,8 @@ export function alarmRoutes(
       const { alarms, next } = await parts.alarms.admin.list(query, call);
       return { alarms: alarms.map(alarmToWire), next };
     }),
-    serve(method.retryAlarms, async ({ prefix, after }, call) => {
+    serve(method.retryAlarms, async ({ prefix, after, partial }, call) => {
+      checkChangedPrefix("retryAlarms", { prefix, partial }, parts);
       // Logged like the operator's other calls, but once for all pages.
       const fields = { prefix: prefix.slice(0, MAX_NAME_BYTES), caller: callerOf(call) };
       if (after === "") parts.logger.warn("a client asks to retry failed alarms", fields);

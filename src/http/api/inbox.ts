@@ -3,6 +3,7 @@ import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import { checkChangedPrefix } from "./check-changed-prefix.ts";
 
 const {
   countQueuedCalls,
@@ -14,7 +15,7 @@ const {
 
 /** Handlers for an operator's calls on the inbox. `callerOf` gives a client's address and scope, for the log. */
 export function inboxRoutes(
-  parts: Pick<ClientParts, "inboxAdmin" | "logger">,
+  parts: Pick<ClientParts, "inboxAdmin" | "logger" | "statePrefixes">,
   callerOf: (call: ServedCall) => LogFields,
 ): PeerRoute[] {
   const fieldsOf = ({ key, id }: Record<"key" | "id", string>, call: ServedCall): LogFields => ({
@@ -36,6 +37,7 @@ export function inboxRoutes(
     }),
     serve(listQueuedCalls, (request, call) => parts.inboxAdmin.list(request, call)),
     serve(retryQueuedCalls, async (request, call) => {
+      checkChangedPrefix("retryQueuedCalls", request, parts);
       const prefix = request.prefix.slice(0, MAX_NAME_BYTES);
       parts.logger.warn("a client asks to retry queued calls", {
         ...fieldsOf(request, call),

@@ -9,6 +9,7 @@ import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { LAST_TIME } from "../../schedules/schedule-state.ts";
+import { checkChangedPrefix } from "./check-changed-prefix.ts";
 import { runToWire, scheduleToWire } from "./schedules.ts";
 
 const { method } = HedgerowService;
@@ -86,7 +87,9 @@ export function operatorRoutes(
       const kept = prefixes.map((prefix) => [prefix, times?.get(prefix) ?? MIN_KEEP_MS] as const);
       return { prefixes, history: { msByPrefix: Object.fromEntries(kept) } };
     }),
-    serve(method.addStatePrefix, async ({ prefix, trimHistory, keepHistoryMs }, call) => {
+    serve(method.addStatePrefix, async (request, call) => {
+      const { prefix, trimHistory, keepHistoryMs } = request;
+      if (trimHistory) checkChangedPrefix("addStatePrefix", request, parts);
       log("to add a state prefix", call, { prefix: shortened(prefix), trimHistory, keepHistoryMs });
       void parts.owners; // throws if keys have no owners
       const { timeoutMs, signal } = call;

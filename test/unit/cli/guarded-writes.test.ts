@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { createClient } from "../../../src/client/client.ts";
 import { connect } from "../../../src/client/node.ts";
+import type { FullClient } from "../../../src/client/protocol-client.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";
@@ -40,7 +41,8 @@ test("a command changes nothing by a prefix without a separator, unless it has -
   expect(await printed("delete --prefix cart:")).toBe("deleted 1 key\n");
   expect(await printed("purge --prefix customers/7 --partial")).toBe("purged 2 keys\n");
   expect(await printed("alarms retry orders/1 --partial")).toBe("2 alarms are due again\n");
-  expect(await printed("states add game- --partial")).toContain("added");
+  expect(await printed("states add game- --trim-history --partial")).toContain("added");
+  expect((await run(["inbox", "retry-all", "orders/1", "--partial"])).code).toBe(0);
   // The commands that doctor and the dashboard print for a whole state prefix need no flag.
   expect(await printed("states add game- --keep-history 30d")).toContain("30d");
   expect((await run(["alarms", "retry", "game-"])).code).toBe(0);
@@ -64,6 +66,31 @@ test("the library, the client and the API remove nothing by a prefix without a s
       const keys = { prefix: "customers/7", partial: true };
       expect(await remove(keys)).toBe(2);
     }
+});
+
+test("the API retries and trims nothing by a prefix without a separator, unless it is partial or a state prefix", async () => {
+  const { node } = await startStateNode(["orders/", "game-"]);
+  const api = createClient({ addresses: node.httpUrl ?? "", timeoutMs: 60_000 }) as FullClient;
+  const failed = JSON.stringify({ attempts: 10, error: "declined" });
+  for (const key of ["orders/1", "orders/10", "game-1"]) {
+    await node.put(key, "{}");
+    await node.put(`__alarms/${key}`, failed);
+  }
+  for (const change of [
+    () => api.retryAlarms({ prefix: "orders/1" }),
+    () => api.retryQueuedCalls({ prefix: "orders/1" }),
+    () => api.addStatePrefix({ prefix: "customers/7", trimHistory: true }),
+  ])
+    expect(await failureOf(change())).toMatchObject({
+      code: "invalid_argument",
+      message: expect.stringContaining("set partial"),
+    });
+  const partial = true;
+  expect((await api.retryAlarms({ prefix: "orders/1", partial })).retried).toBe(2);
+  expect((await api.retryAlarms({ prefix: "game-" })).retried).toBe(1);
+  expect((await api.retryQueuedCalls({ prefix: "orders/1", partial })).retried).toBe(0);
+  const trimmed = { prefix: "customers/7", trimHistory: true, partial };
+  expect((await api.addStatePrefix(trimmed)).added).toBe(true);
 });
 
 test("the erasure of a mistyped key fails, a repeated one succeeds, and lists show white space", async () => {

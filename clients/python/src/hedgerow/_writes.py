@@ -10,6 +10,7 @@ from typing import Any, Generic, TypeVar
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_text, check_type, seconds_of, texts_of
+from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._transport.connection import Method
 from ._transport.retry_rules import Idempotency
@@ -97,6 +98,10 @@ def build_delete(
 def build_delete_prefix(prefix: str, purge: bool, partial: bool) -> Write[pb.DeleteResponse | pb.PurgeResponse]:
     check_text(prefix=prefix)
     check_type(bool, purge=purge, partial=partial)
+    # A node of 0.11.0 takes any prefix.
+    if prefix and not partial and not prefix.endswith(("/", ":")):
+        problem = f"the prefix {prefix[-200:]!r} does not end with / or :, so it also matches {prefix[-200:] + '0'!r}"
+        raise HedgerowError("invalid_argument", f"delete_prefix: {problem}: add the separator, or pass partial=True")
     if purge:
         return Write(Service.purge, pb.PurgeRequest(prefix=prefix, partial=partial or None))
     return Write(Service.delete, pb.DeleteRequest(prefix=prefix, partial=partial or None))

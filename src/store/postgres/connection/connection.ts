@@ -14,7 +14,7 @@ import {
   type TextRow,
 } from "./server-reader.ts";
 import { DURABLE, fromStored, TIMELINE, toStored } from "../sql.ts";
-import { checksCertificate, readRoot, requiresTls } from "./tls-settings.ts";
+import { checksCertificate, readPemFiles, requiresTls } from "./tls-settings.ts";
 
 export type Value = string | number | boolean | null | readonly (string | number | null)[];
 /** A row by column. PostgreSQL's bigint values are strings. */
@@ -120,10 +120,11 @@ export class Connection {
     this.#clock = runtime.clock;
     this.#reader = reader;
     const query = new URLSearchParams({ ...address.tls });
-    const ca = readRoot(address.tls);
-    if (ca !== undefined) query.delete("sslrootcert");
+    const pem = readPemFiles(address.tls);
+    if (pem.ca !== undefined) query.delete("sslrootcert");
+    for (const name of ["sslcert", "sslkey", "sslpassword"]) query.delete(name);
     const tls = {
-      ...(ca !== undefined && { ca }),
+      ...pem,
       ...(tlsName !== undefined && { serverName: tlsName }),
       ...(checksCertificate(address.tls) && { rejectUnauthorized: true }), // whatever NODE_TLS_REJECT_UNAUTHORIZED says
     };

@@ -11,6 +11,8 @@ import { hostLists } from "./url.ts";
 /** sslmode, sslrootcert, sslcert, sslkey, sslpassword and channel_binding, as Bun takes them in a URL. */
 export type TlsSettings = Readonly<Record<string, string>> & { readonly sslmode: string };
 
+type PemTexts = Pick<Bun.TLSOptions, "ca" | "cert" | "key" | "passphrase">;
+
 interface ServerChecks {
   readonly sslmode: string;
   readonly sslrootcert: string | undefined;
@@ -82,8 +84,13 @@ export function tlsSettings(parameters: UrlParameters): TlsSettings {
   return { ...settings, ...(sslpassword && { sslpassword }) };
 }
 
-/** The text of the root certificate, which Bun would not read after a byte order mark. Throws `store_failed`. */
-export function readRoot({ sslrootcert }: TlsSettings): string | undefined {
-  if (sslrootcert === undefined || sslrootcert === "system") return undefined;
-  return readFile("sslrootcert", sslrootcert);
+/** The texts of the certificates and the key, which Bun would not read after a byte order mark. Throws `store_failed`. */
+export function readPemFiles({ sslrootcert, sslcert, sslkey, sslpassword }: TlsSettings): PemTexts {
+  const hasRoot = sslrootcert !== undefined && sslrootcert !== "system";
+  return {
+    ...(hasRoot && { ca: readFile("sslrootcert", sslrootcert) }),
+    ...(sslcert && { cert: readFile("sslcert", sslcert) }),
+    ...(sslkey && { key: readFile("sslkey", sslkey) }),
+    ...(sslkey && sslpassword && { passphrase: sslpassword }),
+  };
 }

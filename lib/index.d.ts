@@ -1079,6 +1079,15 @@ interface ScheduledRun {
     readonly token: string;
 }
 type ScheduledJob = (run: ScheduledRun) => unknown;
+/** A declared schedule. Calling it ends the schedule in this process, and signals its job after `graceMs`. */
+interface DeclaredSchedule {
+    (): void;
+    /**
+     * Rejects if a node refuses the schedule, which is also logged. Resolves when a node has accepted it, or when it has
+     * ended before that. It waits through an outage.
+     */
+    readonly accepted: Promise<void>;
+}
 interface ScheduleOptions {
     /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the schedule's stored zone, or else the process's. */
     readonly timeZone?: string | undefined;
@@ -1488,16 +1497,16 @@ interface Cluster extends AsyncDisposable {
      * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
      * keys that begin with `__schedule/`. The returned function ends the schedule here, and signals its job after `graceMs`.
      * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
-     * a step of 90 minutes, is refused unless the schedule has it already: the schedule then ends, with an error in the log.
+     * a step of 90 minutes, is refused unless the schedule has it already: `accepted` then rejects, and the schedule ends.
      *
      * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
      * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
      *
      * @example
      * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
-     * cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
+     * await cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options).accepted;
      */
-    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): DeclaredSchedule;
     /**
      * Lists the schedules of the whole cluster, sorted by name.
      *
@@ -3054,7 +3063,7 @@ declare class Hedgerow implements HedgerowNode {
     observeOwned(observer: OwnedObserver, options?: ObserveOwnedOptions): () => void;
     whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void;
     whileLeader(task: (term: LeaderTerm) => unknown): () => void;
-    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): DeclaredSchedule;
     schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
     runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
     runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
@@ -3099,4 +3108,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queueFunctionName, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

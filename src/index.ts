@@ -155,6 +155,7 @@ export type {
   TierStats,
 } from "./api/spill.ts";
 export type {
+  DeclaredSchedule,
   RunInfo,
   RunOutcome,
   ScheduledJob,

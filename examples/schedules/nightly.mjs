@@ -10,4 +10,5 @@ async function report({ time, attempt, signal }) {
 }
 
 const cluster = connect("http://127.0.0.1:9090", { closeOnSignal: true });
-cluster.schedule("report", "30 2 * * *", report, { timeZone: "Europe/Berlin", retries: 2 });
+const options = { timeZone: "Europe/Berlin", retries: 2 };
+await cluster.schedule("report", "30 2 * * *", report, options).accepted; // throws if a node refuses it

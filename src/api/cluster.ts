@@ -31,7 +31,7 @@ import type {
   WatchOptions,
 } from "./watches.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import type { RunInfo, ScheduledJob, ScheduleInfo, ScheduleOptions } from "./schedules.ts";
+import type { DeclaredSchedule, RunInfo, ScheduledJob, ScheduleInfo, ScheduleOptions } from "./schedules.ts";
 
 /**
  * The methods that nodes and clients of `connect` have in common. For a client, "this node" is the node that it calls,
@@ -387,16 +387,16 @@ export interface Cluster extends AsyncDisposable {
    * no process has declared them for 20 s. The schedule uses a lock and a key, both named `schedule/` plus its name, and
    * keys that begin with `__schedule/`. The returned function ends the schedule here, and signals its job after `graceMs`.
    * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
-   * a step of 90 minutes, is refused unless the schedule has it already: the schedule then ends, with an error in the log.
+   * a step of 90 minutes, is refused unless the schedule has it already: `accepted` then rejects, and the schedule ends.
    *
    * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
    * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
    *
    * @example
    * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
-   * cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
+   * await cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options).accepted;
    */
-  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): DeclaredSchedule;
   /**
    * Lists the schedules of the whole cluster, sorted by name.
    *

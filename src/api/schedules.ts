@@ -16,6 +16,16 @@ export interface ScheduledRun {
 
 export type ScheduledJob = (run: ScheduledRun) => unknown;
 
+/** A declared schedule. Calling it ends the schedule in this process, and signals its job after `graceMs`. */
+export interface DeclaredSchedule {
+  (): void;
+  /**
+   * Rejects if a node refuses the schedule, which is also logged. Resolves when a node has accepted it, or when it has
+   * ended before that. It waits through an outage.
+   */
+  readonly accepted: Promise<void>;
+}
+
 export interface ScheduleOptions {
   /** IANA name of the expression's time zone, such as `Europe/Berlin`. `@every` has none. Default: the schedule's stored zone, or else the process's. */
   readonly timeZone?: string | undefined;

@@ -126,6 +126,7 @@ export type { Subscription, TopicMessage } from "../api/topics.ts";
 export type { ShardView } from "../hashing/node.ts";
 export { type LogFields, type Logger, silentLogger } from "../observe/logger.ts";
 export type {
+  DeclaredSchedule,
   RunInfo,
   RunOutcome,
   ScheduledJob,

@@ -8,10 +8,11 @@ import { LINGER_MS, MIN_GRACE_MS } from "../portable/call-job.ts";
 import { untilEnded } from "../portable/held-task.ts";
 import type { ProgramWaits } from "../portable/program-waits.ts";
 import type { ProgramWork } from "../portable/program-work.ts";
+import { ScheduleDeclaration } from "../portable/schedule-declaration.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { ScheduledJob, ScheduleOptions } from "../api/schedules.ts";
+import type { DeclaredSchedule, ScheduledJob, ScheduleOptions } from "../api/schedules.ts";
 import type { Declaration } from "./absence-meter.ts";
 import { ClientRuns } from "./client-runs.ts";
 import { CronTimetable } from "./cron-timetable.ts";
@@ -142,7 +143,7 @@ export class Schedules {
     job: ScheduledJob,
     options?: ScheduleOptions,
     work?: ProgramWork,
-  ): () => void {
+  ): DeclaredSchedule {
     const definition = defineSchedule(name, cron, options);
     if (this.#declared.has(name)) throw declaredTwiceError(name);
     const end = new AbortController();
@@ -157,7 +158,8 @@ export class Schedules {
     };
     this.#declared.set(name, definition);
     if (name === "") this.monitor.log(name, ["warn", EMPTY_NAME, {}]);
-    this.#startWorker(schedule, end);
+    const declaration = new ScheduleDeclaration(end);
+    this.#startWorker(schedule, declaration);
     const { signal: ownEnded } = this.#ownEnded;
     const unfollow = onAbort(ownEnded, () => end.abort(ownEnded.reason));
     onAbort(end.signal, () => {
@@ -165,7 +167,7 @@ export class Schedules {
       this.#declared.delete(name);
     });
     if (ownEnded.aborted) end.abort(ownEnded.reason);
-    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+    return declaration.handle;
   }
 
   /** Begins no further attempt of the program's own schedules, and signals their running jobs after their `graceMs`. */
@@ -196,11 +198,11 @@ export class Schedules {
     return this.clients.workers.declarationAgeMs(name, timetable);
   }
 
-  #startWorker(schedule: LocalSchedule, end: AbortController): void {
+  #startWorker(schedule: LocalSchedule, declaration: ScheduleDeclaration): void {
     const worker = new ScheduleWorker(schedule.definition, this.options.self, this.#parts);
     const { name } = schedule.definition;
     this.#workersByName.set(name, worker);
-    const ended = this.#work(worker, schedule, end).finally(() => {
+    const ended = this.#work(worker, schedule, declaration).finally(() => {
       this.#workers.delete(worker);
       if (this.#workersByName.get(name) === worker) this.#workersByName.delete(name);
     });
@@ -210,11 +212,12 @@ export class Schedules {
   async #work(
     worker: ScheduleWorker,
     schedule: LocalSchedule,
-    end: AbortController,
+    declaration: ScheduleDeclaration,
   ): Promise<void> {
     const { name, logger } = this.options;
-    if (mayBeMistaken(schedule.definition)) await this.#endIfMistaken(schedule.definition, end);
-    if (end.signal.aborted) return;
+    if (mayBeMistaken(schedule.definition)) await this.#endIfMistaken(schedule, declaration);
+    if (schedule.stopping.aborted) return;
+    declaration.accept();
     this.monitor.onDeclared(schedule.definition);
     worker.declare();
     try {
@@ -231,16 +234,15 @@ export class Schedules {
   }
 
   /** Compares the declaration with the stored state, and retries the read until the schedule ends. */
-  async #endIfMistaken(definition: ScheduleDefinition, end: AbortController): Promise<void> {
+  async #endIfMistaken({ definition, stopping: signal }: LocalSchedule, declaration: ScheduleDeclaration): Promise<void> {
     const { name } = definition;
-    const { signal } = end;
     while (!signal.aborted) {
       try {
         return checkDeclaration(definition, await this.#parts.rows.state(name, { signal }));
       } catch (error) {
         if (HedgerowError.is(error, "invalid_argument")) {
           this.options.logger.error(REFUSED, { schedule: name, ...errorFields(error) });
-          return end.abort(error);
+          return declaration.refuse(error);
         }
         if (!signal.aborted) this.monitor.onCallFailed(name, error);
       }

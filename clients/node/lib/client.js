@@ -9280,6 +9280,28 @@ function failedResult(thrown) {
   return { outcome: "failed", ...thrownFields(thrown) };
 }
 
+// src/portable/schedule-declaration.ts
+class ScheduleDeclaration {
+  end;
+  #verdict = promiseWithResolvers();
+  handle;
+  constructor(end) {
+    this.end = end;
+    const { promise: accepted, resolve } = this.#verdict;
+    accepted.catch(() => {});
+    onAbort(end.signal, resolve);
+    const stop = () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+    this.handle = Object.assign(stop, { accepted });
+  }
+  accept() {
+    this.#verdict.resolve();
+  }
+  refuse(error) {
+    this.#verdict.reject(error);
+    this.end.abort(error);
+  }
+}
+
 // src/api/checks/interval-expression.ts
 var UNIT_SECONDS = { h: 3600, m: 60, s: 1, ms: 0.001 };
 var PART = /(\d+\.?\d*|\.\d+)(h|ms|m|s)/gy;
@@ -9614,6 +9636,8 @@ class ScheduleLoop {
       }
     }
     const { declared, overruledBy, run } = response;
+    if (declared)
+      this.options.onAccepted?.();
     if (overruledBy !== this.#overruledBy && overruledBy !== "")
       onOverruled(overruledBy);
     this.#overruledBy = overruledBy;
@@ -10007,6 +10031,7 @@ class ClientSchedules {
     if (this.#names.has(name))
       throw declaredTwiceError(name);
     const end = new AbortController;
+    const declaration = new ScheduleDeclaration(end);
     this.#names.add(name);
     onAbort(end.signal, () => this.#names.delete(name));
     const local = {
@@ -10021,7 +10046,7 @@ class ClientSchedules {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
       if (HedgerowError.is(error, "invalid_argument", "conflict")) {
         logger.error("the schedule was refused, and does not run", fields);
-        end.abort(error);
+        declaration.refuse(error);
       } else {
         warner.warn("schedule", CANNOT_RUN, fields);
       }
@@ -10035,6 +10060,7 @@ class ClientSchedules {
       signal: end.signal,
       shared: this.#shared,
       onRetry,
+      onAccepted: () => declaration.accept(),
       runJob({ run, held }) {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
@@ -10053,7 +10079,7 @@ class ClientSchedules {
     const declaring = this.#declare(loop, (error) => end.signal.aborted || onRetry(error));
     const running = declaring.then((first) => loop.run(first)).finally(() => this.#loops.delete(end));
     this.#loops.set(end, { graceMs: rules.graceMs, running });
-    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+    return declaration.handle;
   }
   declared() {
     return this.#declared?.promise ?? Promise.resolve();

@@ -5,10 +5,11 @@ import type { Logger } from "../../observe/logger.ts";
 import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
-import type { ScheduledJob, ScheduleOptions } from "../../api/schedules.ts";
+import type { DeclaredSchedule, ScheduledJob, ScheduleOptions } from "../../api/schedules.ts";
 import { callJob } from "../../portable/call-job.ts";
 import type { ProgramWaits } from "../../portable/program-waits.ts";
 import type { ProgramWork } from "../../portable/program-work.ts";
+import { ScheduleDeclaration } from "../../portable/schedule-declaration.ts";
 import { parseCron } from "../../api/checks/cron-expression.ts";
 import type { HedgerowClient } from "../api.ts";
 import type { Platform } from "../connect-options.ts";
@@ -77,7 +78,7 @@ export class ClientSchedules {
   }
 
   /** The returned function ends the schedule. Throws `invalid_argument` or `too_large`. */
-  add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): () => void {
+  add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): DeclaredSchedule {
     const { clock, logger, warner, waits, work } = this.options;
     const rules = scheduleRules(name, options);
     const { text } = parseCron(cron);
@@ -89,6 +90,7 @@ export class ClientSchedules {
     }
     if (this.#names.has(name)) throw declaredTwiceError(name);
     const end = new AbortController();
+    const declaration = new ScheduleDeclaration(end);
     this.#names.add(name);
     onAbort(end.signal, () => this.#names.delete(name));
     const local = {
@@ -103,7 +105,7 @@ export class ClientSchedules {
       const fields = { schedule: name, ...errorFields(withFix(error)) };
       if (HedgerowError.is(error, "invalid_argument", "conflict")) {
         logger.error("the schedule was refused, and does not run", fields);
-        end.abort(error);
+        declaration.refuse(error);
       } else {
         warner.warn("schedule", CANNOT_RUN, fields);
       }
@@ -117,6 +119,7 @@ export class ClientSchedules {
       signal: end.signal,
       shared: this.#shared,
       onRetry,
+      onAccepted: () => declaration.accept(),
       runJob({ run, held }) {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
@@ -138,7 +141,7 @@ export class ClientSchedules {
       .then((first) => loop.run(first))
       .finally(() => this.#loops.delete(end));
     this.#loops.set(end, { graceMs: rules.graceMs, running });
-    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+    return declaration.handle;
   }
 
   /**

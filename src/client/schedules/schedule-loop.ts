@@ -62,6 +62,8 @@ export interface ScheduleLoopOptions {
    * The argument names those, and they apply instead of this loop's.
    */
   onOverruled(declared: string): void;
+  /** Called after each request whose expression a node has accepted. */
+  onAccepted?(): void;
   /** Called before a failed request for an attempt is repeated. */
   onRetry(error: HedgerowError): void;
 }
@@ -199,6 +201,7 @@ export class ScheduleLoop {
       response = await client.acquireRun(request, { signal: wait.signal, timeoutMs });
     }
     const { declared, overruledBy, run } = response;
+    if (declared) this.options.onAccepted?.();
     if (overruledBy !== this.#overruledBy && overruledBy !== "") onOverruled(overruledBy);
     this.#overruledBy = overruledBy;
     const started = run === undefined ? null : await this.#confirm(run, response, sentAt);

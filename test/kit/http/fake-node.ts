@@ -83,7 +83,7 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     whileLocked: () => () => {},
     withLock: notFaked,
     listMembers: async () => members,
-    schedule: () => () => {},
+    schedule: () => Object.assign(() => {}, { accepted: Promise.resolve() }),
     schedules: async () => [],
     runs: async () => [],
     pauseSchedule: () => Promise.reject(new Error("the fake node has no schedules")),

@@ -18,13 +18,13 @@ interface CallImporterOptions extends RecordImport {
   readonly skipInvalid: boolean;
 }
 
-export interface CallCounts extends RecordCounts {
+export interface ImportedCallCounts extends RecordCounts {
   invalid: number;
 }
 
 /** Queues an input's calls in a cluster. `plan` comes before the import's first write, and `queue` after its last key. */
 export class CallImporter implements Disposable {
-  readonly #counts: CallCounts = { created: 0, unchanged: 0, kept: 0, invalid: 0 };
+  readonly #counts: ImportedCallCounts = { created: 0, unchanged: 0, kept: 0, invalid: 0 };
   readonly #planned = new RecordSpool<ExportedCall>();
   /** The keys whose first call is planned. The value says whether their new calls are `left out`. */
   readonly #decided = new KeySpool();
@@ -53,7 +53,7 @@ export class CallImporter implements Disposable {
   }
 
   /** Sends one batch at a time, which keeps each key's order. Returns the number of calls for each outcome. */
-  async queue(): Promise<CallCounts> {
+  async queue(): Promise<ImportedCallCounts> {
     for (const calls of this.#planned.batches()) {
       const created = this.options.dryRun ? calls.length : (await this.#send(calls, false)).size;
       this.#counts.created += created;

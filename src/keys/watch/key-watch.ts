@@ -62,7 +62,7 @@ const START: KeyPosition = {
 };
 
 /** The result of a watcher's first read. */
-export interface KeyStart {
+export interface KeyWatchStart {
   readonly position: KeyPosition;
   /** The timeline that certainly has the position. */
   readonly timeline: number;
@@ -86,7 +86,7 @@ export class KeyWatch {
   }
 
   /** Reads the position after which the watcher yields versions. */
-  async readStart(watch: KeyWatchOptions): Promise<KeyStart> {
+  async readStart(watch: KeyWatchOptions): Promise<KeyWatchStart> {
     const { fromId, initial } = watch;
     const timeline = this.#timeline;
     if (initial) {
@@ -103,7 +103,7 @@ export class KeyWatch {
   /** See HedgerowNode.watch. `started` is the result of an earlier `readStart`, perhaps of another `KeyWatch`. */
   async *versions(
     watch: KeyWatchOptions,
-    started: Promise<KeyStart> = this.readStart(watch),
+    started: Promise<KeyWatchStart> = this.readStart(watch),
   ): AsyncGenerator<LogEntry, never, undefined> {
     const { target, operation } = this;
     const { runtime } = this.options;

@@ -10,7 +10,7 @@ import { checkPrefix } from "../read/prefix-rules.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/watches.ts";
 import { CommitNoticeClient } from "./commit-notice-client.ts";
-import { type KeyStart, KeyWatch } from "./key-watch.ts";
+import { type KeyWatchStart, KeyWatch } from "./key-watch.ts";
 import { type MeteredWatch, PAGE_METER } from "./page-meter.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
 import { WATCHER_LEFT } from "./watch-target.ts";
@@ -64,7 +64,7 @@ export class Watchers {
   watchKey(key: string, watch: WatchOptions & MeteredWatch): AsyncIterableIterator<LogEntry> {
     const { options } = this;
     const start = { ...watch }; // the caller may change its object before the loop begins
-    const follow = (started?: Promise<KeyStart>) =>
+    const follow = (started?: Promise<KeyWatchStart>) =>
       this.#start(start.signal, (operation, uses) => {
         checkUserKey(key, entryLimitsOf(options));
         const { target } = uses.use(this.#targets.useKey(key));
@@ -115,7 +115,7 @@ export class Watchers {
   }
 
   /** Keeps the key's target only during the read, so a watch that is never iterated holds nothing. */
-  async #readStart(key: string, watch: WatchOptions, reading: Operation): Promise<KeyStart> {
+  async #readStart(key: string, watch: WatchOptions, reading: Operation): Promise<KeyWatchStart> {
     using operation = reading;
     operation.check();
     checkUserKey(key, entryLimitsOf(this.options));

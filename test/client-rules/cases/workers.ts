@@ -1,7 +1,7 @@
 // "Workers" in src/client/attach/DESIGN.md. The cluster has four shards, `games/7` is in shard 2, and renewals are due every 4 s.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import { ATTACHMENT, listing, RENEWAL } from "./attached-node.ts";
-import { DONE, found, pauseAfter, WRITTEN } from "./responses.ts";
+import { DONE, found, pauseAfter } from "./responses.ts";
 import { deliver, finished, message } from "./scripts.ts";
 
 const worker = (attachment = "first") => ({

@@ -86,7 +86,9 @@ const DOUBLE_FAULTS = (["pauses", "stops", "gives up its keys"] as const).flatMa
     hits: "owner",
     inject(story) {
       const ends = [deafen(story), NODE_FAULTS[what](story.cluster, story.owner)];
-      return () => ends.forEach((end) => end());
+      return () => {
+        for (const end of ends) end();
+      };
     },
   })),
 );

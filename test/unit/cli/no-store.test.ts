@@ -32,7 +32,7 @@ test("serve --store none: a node waits for the nodes to join, and needs no file"
   const put = await fetch(`${server}/put`, { method: "POST", body: "k v" });
   expect([put.status, await put.text()]).toEqual([
     501,
-    "put needs a store, and there is none: start all nodes with one --store, such as sqlite:./hedgerow.db\n",
+    "a write of keys needs a store, and there is none: start all nodes with one --store, such as sqlite:./hedgerow.db\n",
   ]);
   for (const node of [early, seed]) node.child.kill("SIGTERM");
   expect(await Promise.all([early.ended(), seed.ended()])).toEqual([0, 0]);

@@ -42,9 +42,10 @@ test("a name that looks like a flag comes after the flags", () => {
 
 /** A command of Hedgerow whose next word is an unquoted value. */
 const UNQUOTED = /["`: ]hedgerow( [a-z][a-z-]*){1,2}( --[a-z-]+)? \$\{(?!shellWord\()/;
-/** These values are no users' text. */
+/** These values are no users' text, but for the dashboard's, which quotes by itself. */
 const OWN_VALUES = [
   "src/cli/dev/view.ts",
+  "src/http/dashboard/browser/actor.ts",
   "src/store/postgres/trial.ts",
   "src/tls/certificates.ts",
 ];

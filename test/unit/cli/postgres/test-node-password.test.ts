@@ -16,7 +16,9 @@ describeWithPostgres("startNode with a password in --store", () => {
     await writeFile(command, script, { mode: 0o755 });
     const previous = process.env.HEDGEROW_BINARY ?? "";
     process.env.HEDGEROW_BINARY = command;
-    atEnd(() => void (process.env.HEDGEROW_BINARY = previous));
+    atEnd(() => {
+      process.env.HEDGEROW_BINARY = previous;
+    });
 
     const node = await startNode({ flags: ["--store", url.replace("app@", "app:hunter2@")] });
     atEnd(node.stop);

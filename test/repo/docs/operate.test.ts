@@ -37,7 +37,10 @@ test.skipIf(Bun.which("openssl") === null)(
 
     const trusted = { NODE_EXTRA_CA_CERTS: "tls.crt", CURL_CA_BUNDLE: "tls.crt" };
     const put = `hedgerow put samplekey secret-value --server https://127.0.0.1:${port} --token-file tokens`;
-    const printed = await runCommands([put, ...calls].join("\n"), folder, trusted);
+    const recordCurl = 'curl() { echo "$@" > arguments; command curl "$@"; }';
+    const printed = await runCommands([recordCurl, put, ...calls].join("\n"), folder, trusted);
+    // All users of a machine can read a command's arguments.
+    expect(await Bun.file(join(folder, "arguments")).text()).not.toMatch(/[0-9a-f]{64}/);
     expect(printed).toMatch(/\(this node\).*secret-value/s);
     const anonymous = `curl -so /dev/null -w '%{http_code}' https://127.0.0.1:${port}/get -d samplekey`;
     expect(await runCommands(anonymous, folder, trusted)).toBe("401");

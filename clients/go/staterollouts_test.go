@@ -152,3 +152,13 @@ func TestValueHasAtMost100Levels(t *testing.T) {
 	expectPart(t, storedAfter(t, deepen, `{"A":`+nested(99)+`}`), limit)
 	expectPart(t, storedAfter(t, stepping(func(*state) {}), `{"A":`+nested(30_000)+`}`), limit)
 }
+
+func TestStateThatAnOlderReleaseHasStoredWithMoreLevelsOpensAndChanges(t *testing.T) {
+	type state struct {
+		A     any
+		Steps int
+	}
+	stored := `{"A":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `,"Steps":0}`
+	expect(t, storedAfter(t, stepping(func(*state) {}), stored), stored)
+	expect(t, storedAfter(t, stepping(func(s *state) { s.Steps++ }), stored), strings.Replace(stored, "0", "1", 1))
+}

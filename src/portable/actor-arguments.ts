@@ -8,8 +8,10 @@ import type {
 import { Rejected, usageError } from "../errors.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
 import { type DroppedField, DroppedFieldFinder, type Validate } from "./dropped-fields.ts";
-import { type JsonFields, type Path, quotePath } from "./faithful-json.ts";
+import { type JsonFields, type Path, quotePath, valueAt } from "./faithful-json.ts";
 import { type FieldWarnings, NIL_FIX } from "./field-warnings.ts";
+import { omittedFieldsOf } from "./omitted-fields.ts";
+import type { Loss } from "./replaced-objects.ts";
 
 /** The reserved codes of rejections, which a caller's handle turns into errors. */
 export const INVALID_CALL = "hedgerow.invalid_call";
@@ -128,6 +130,14 @@ export class ArgumentChecker {
     return null;
   }
 
+  /** The names of the lost fields that the caller could have sent, and has omitted. */
+  async findOmitted(args: readonly unknown[], loss: Loss): Promise<string[]> {
+    const found = this.#types.map(({ validate }, index) =>
+      omittedFieldsOf(validate, args[index], loss),
+    );
+    return (await Promise.all(found)).flat();
+  }
+
   #add(
     result: SchemaResult<unknown>,
     args: readonly unknown[],
@@ -236,10 +246,6 @@ function fillNull(root: unknown[], issue: SchemaIssue): Path[] {
 
 function pathOfIssue(issue: SchemaIssue | undefined): Path {
   return issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
-}
-
-function valueAt(root: unknown, path: Path): unknown {
-  return path.reduce((parent, name) => (parent as JsonFields | null)?.[name], root);
 }
 
 function describeIssue(issue: SchemaIssue | undefined, given: unknown): string {

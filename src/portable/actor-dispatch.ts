@@ -13,6 +13,7 @@ import type { StateMessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
 import { CALL_LEVELS, isTooDeep, TOO_DEEP } from "./json-depth.ts";
+import type { Loss } from "./replaced-objects.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
@@ -36,6 +37,16 @@ export function dispatcherOf(methods: ActorMethods<object>): StateMessageHandler
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
+}
+
+/** The names of the lost fields that a call could have had in its arguments. One of `methods` has handled that call. */
+export function findOmitted(
+  methods: ActorMethods<object>,
+  call: Uint8Array,
+  loss: Loss,
+): Promise<string[]> {
+  const { method, args } = decodeCall(call);
+  return new ArgumentChecker(method, methods[method]?.parameters ?? []).findOmitted(args, loss);
 }
 
 function runnerOf(name: string, method: ActorMethods<object>[string]): MethodRunner {

@@ -4,7 +4,7 @@ import { usageError } from "../errors.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import { checkTypes, ResultChecker } from "./actor-arguments.ts";
-import { dispatcherOf } from "./actor-dispatch.ts";
+import { dispatcherOf, findOmitted } from "./actor-dispatch.ts";
 import {
   type CheckedKeyState,
   checkedKeyState,
@@ -60,7 +60,14 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
       result && new ResultChecker(name, result),
     ]),
   );
-  const checked = { ...keyState, handleMessage, prefix, results, methodNames: [...results.keys()] };
+  const checked: CheckedActor = {
+    ...keyState,
+    handleMessage,
+    prefix,
+    results,
+    methodNames: [...results.keys()],
+    findOmitted: (call, loss) => findOmitted(methods, call, loss),
+  };
   checkedActors.set(given, checked);
   return checked;
 }

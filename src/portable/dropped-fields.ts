@@ -46,7 +46,7 @@ export class DroppedFieldFinder {
   async #judge(input: object, output: unknown, all: Suspect[]): Promise<DroppedField[]> {
     const passed = objectsOf(output);
     const asked = new Map<object, Set<string>>();
-    const hasSpied = (await this.#run(spyOn(input, asked))) !== null;
+    const hasSpied = (await tryValidate(this.validate, spyOn(input, asked))) !== null;
     const isAsked = (parent: object, name: unknown) =>
       !hasSpied || asked.get(parent)?.has(String(name)) === true;
     // If the output has no object in the parent's place, suspect the field only if the schema has looked into the
@@ -82,18 +82,21 @@ export class DroppedFieldFinder {
       const parent = path.slice(0, -1).reduce((value, name) => (value as JsonFields)[name], copy);
       Object.defineProperty(parent, path.at(-1) as string, { value: PROBE });
     }
-    const result = await this.#run(copy);
+    const result = await tryValidate(this.validate, copy);
     return result !== null && isSame(result.value, output);
   }
+}
 
-  /** Runs the schema on a copy of the input. Returns null if the schema reports issues or throws. */
-  async #run(copy: unknown): Promise<{ readonly value: unknown } | null> {
-    try {
-      const result = await this.validate(copy);
-      return result.issues ? null : result;
-    } catch {
-      return null;
-    }
+/** Runs a schema on a copy of its input. Returns null if the schema reports issues or throws. */
+export async function tryValidate(
+  validate: Validate,
+  copy: unknown,
+): Promise<{ readonly value: unknown } | null> {
+  try {
+    const result = await validate(copy);
+    return result.issues ? null : result;
+  } catch {
+    return null;
   }
 }
 

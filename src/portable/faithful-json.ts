@@ -37,19 +37,31 @@ export function parseJsonObject(text: string): JsonFields | null {
 }
 
 /** The JSON of a value. Throws the error of `fail` if JSON would drop or change a part, or if the value is too deep. */
-export function faithfulJson(value: unknown, fail: Fail): string {
-  const misfit = isPlainScalar(value) ? null : misfitOf(value, { parents: [], path: [], fail });
-  if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-  return JSON.stringify(value);
+export function faithfulJson(value: unknown, fail: Fail, maxLevels = MAX_LEVELS): string {
+  if (isPlainScalar(value)) return JSON.stringify(value);
+  return withinStack(() => {
+    const misfit = misfitOf(value, { parents: [], path: [], maxLevels, fail });
+    if (misfit !== null) throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(value);
+  }, fail);
+}
+
+/** Runs a recursive walk through a value, and replaces an overflow of the stack by the error of `fail`. */
+export function withinStack<T>(walk: () => T, fail: Fail): T {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail(TOO_DEEP) : error;
+  }
 }
 
 /**
  * Throws the error of `fail` if `parsed`, the result of `JSON.parse(text)`, has a rounded integer. With `field`, only
- * that top-level field is checked. The text must not be too deep.
+ * that top-level field is checked.
  */
 export function checkIntegers(text: string, parsed: unknown, fail: Fail, field?: string): void {
   if (!MANY_DIGITS.test(text)) return;
-  const rounded = roundedInteger(text, parsed, field);
+  const rounded = withinStack(() => roundedInteger(text, parsed, field), fail);
   if (rounded !== null) throw fail(`${describe(rounded)}: store that number as a string`);
 }
 
@@ -62,16 +74,17 @@ function isPlainScalar(value: unknown): boolean {
 interface Walk {
   readonly parents: object[];
   readonly path: (string | number)[];
+  readonly maxLevels: number;
   readonly fail: Fail;
 }
 
 /** The first value that JSON would drop or change. A field that is undefined counts as absent. */
 function misfitOf(value: unknown, walk: Walk): Misfit | null {
-  const { parents, path, fail } = walk;
+  const { parents, path, maxLevels, fail } = walk;
   if (typeof value !== "object" || value === null)
     return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
   if (parents.includes(value)) return { path, kind: "a cycle" };
-  if (parents.length === MAX_LEVELS) throw fail(TOO_DEEP);
+  if (parents.length === maxLevels) throw fail(TOO_DEEP);
   const isArray = Array.isArray(value);
   if (!isArray && !isPlain(value))
     return { path, kind: `an instance of ${value.constructor?.name || "a class"}` };
@@ -122,6 +135,10 @@ function firstDifference(first: unknown, second: unknown): string[] | null {
 
 export function describe({ path, kind }: Misfit): string {
   return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
+}
+
+export function valueAt(root: unknown, path: Path): unknown {
+  return path.reduce((parent, name) => (parent as JsonFields | null)?.[name], root);
 }
 
 export function quotePath(path: Path): string {

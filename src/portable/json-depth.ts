@@ -34,6 +34,11 @@ export function isTooDeep(text: string, outerLevels = 0): boolean {
   return false;
 }
 
+/** Whether a state is exempt from the limit: an older release has stored it with more levels, and its actor must go on. */
+export function isDeepAlready(stored: string | null): boolean {
+  return stored !== null && isTooDeep(stored);
+}
+
 /** Counts the character, and stops as soon as the count is above `limit`. */
 function countUpTo(text: string, character: string, limit: number): number {
   let count = 0;

@@ -1,7 +1,8 @@
 // Finds the fields that a step loses by replacing the object around them, as in `order.address = { street, city }`. Newer
 // code may have stored such a field. Types do not exist at run time, so only the initial state says which fields are known.
 import { isContainer, type JsonFields, type Path } from "./faithful-json.ts";
-import { haveOtherIds, haveOtherTags, type Marks, marksOf } from "./object-marks.ts";
+import { listCopiesOf } from "./list-copies.ts";
+import { haveOtherIds, haveOtherTags, marksOf } from "./object-marks.ts";
 
 /**
  * The field names of an object of the initial state, each with its own shape. An empty object counts as a map with
@@ -17,6 +18,14 @@ interface Place {
   readonly shape: Shape | undefined;
   /** The objects and arrays in its fields or elements. */
   readonly parts: Place[];
+}
+
+/** The fields of a replaced object that its replacement lacks. */
+export interface Loss {
+  /** The place of the replaced object. */
+  readonly path: Path;
+  readonly fields: JsonFields;
+  readonly replacement: JsonFields;
 }
 
 export function shapeOf(initial: unknown): Shape | undefined {
@@ -36,13 +45,12 @@ export class ReplacedObjects {
   }
 
   /**
-   * Returns the first field that a replaced object had and its replacement lacks, unless `dropped` has its name. An
-   * object that the step has only moved or removed does not count. Call it after the step, once the state is known to
-   * be valid JSON.
+   * Returns the fields that the step's replacements lack, except those with a name in `dropped`. An object that the
+   * step has only moved or removed does not count. Call it after the step, once the state is known to be valid JSON.
    */
-  findLostField(dropped: ReadonlySet<string>): Path | undefined {
+  findLosses(dropped: ReadonlySet<string>): Loss[] {
     const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
-    if (replaced.length === 0) return undefined;
+    if (replaced.length === 0) return [];
     const old = new Set(this.#before.map(({ value }) => value));
     const kept = new Set(placesOf(this.state, undefined).map(({ value }) => value));
     const comparison = new Comparison(old, kept, dropped);
@@ -54,13 +62,13 @@ export class ReplacedObjects {
       else comparison.compare(place, currentValueAt(place));
     }
     for (const list of lists) comparison.compareElements(list.parts, list.value as unknown[]);
-    return comparison.lost;
+    return comparison.losses;
   }
 }
 
 /** Compares the objects that a step has taken out of its state with those that it has put in. */
 class Comparison {
-  lost: Path | undefined;
+  readonly losses: Loss[] = [];
 
   constructor(
     private readonly old: ReadonlySet<object>,
@@ -69,11 +77,15 @@ class Comparison {
   ) {}
 
   compare(place: Place, successor: unknown): void {
-    const { value, shape } = place;
+    const { value } = place;
     if (!isContainer(successor) || this.old.has(successor) || this.kept.has(value)) return;
     if (Array.isArray(value) !== Array.isArray(successor)) return;
-    if (Array.isArray(successor)) return this.compareElements(place.parts, successor);
-    const [before, after] = [value as JsonFields, successor as JsonFields];
+    if (Array.isArray(successor)) this.compareElements(place.parts, successor);
+    else this.#compareFields(place, successor as JsonFields);
+  }
+
+  #compareFields(place: Place, after: JsonFields): void {
+    const [before, shape] = [place.value as JsonFields, place.shape];
     if (haveOtherTags(before, after) || haveOtherIds(marksOf(before), marksOf(after))) return;
     const isShared = (name: string | number) => Object.hasOwn(after, name);
     const names = Object.keys(before);
@@ -82,92 +94,34 @@ class Comparison {
     const isRecord = shape ? shape.size > 0 : names.some(isShared);
     const isLost = (name: string) =>
       !isShared(name) && !shape?.has(name) && !this.dropped.has(name);
-    const name = isRecord ? names.find(isLost) : undefined;
-    if (name !== undefined) this.lost ??= [...pathOf(place), name];
+    const lost = isRecord ? Object.entries(before).filter(([name]) => isLost(name)) : [];
+    if (lost.length > 0)
+      this.losses.push({
+        path: pathOf(place),
+        fields: Object.fromEntries(lost),
+        replacement: after,
+      });
     for (const part of place.parts) if (isShared(part.name)) this.compare(part, after[part.name]);
   }
 
   /** Compares each new element of a list with the removed element of which it is most likely a changed copy. */
   compareElements(before: readonly Place[], after: readonly unknown[]): void {
-    const removed = elementsOf(
-      before.map(({ value }) => value),
-      this.kept,
-    );
-    const added = elementsOf(after.filter(isContainer), this.old);
-    if (removed.length === 0 || added.length === 0) return;
-    const stayed = before.filter(({ value }) => this.kept.has(value));
-    const common = commonMarks(stayed.map(({ value }) => value as JsonFields));
-    const byIdentity = new Map<string, Element[]>();
-    for (const element of removed) {
-      const alike = byIdentity.get(element.identity) ?? [];
-      byIdentity.set(element.identity, alike);
-      alike.push(element);
-    }
-    const unmatched = new Set(removed);
-    const changed: Element[] = [];
-    const settle = (origin: Element | undefined, copy: Element) => {
-      if (origin === undefined) return;
-      unmatched.delete(origin);
-      this.compare(before[origin.index] as Place, copy.value);
-    };
-    for (const copy of added) {
-      const alike = byIdentity.get(copy.identity)?.filter((each) => unmatched.has(each)) ?? [];
-      if (alike.length === 0) changed.push(copy);
-      else settle(closestTo(copy, alike), copy);
-    }
-    for (const copy of changed) {
-      const candidates = [...unmatched].filter((each) => mayBeCopy(each, copy, common));
-      settle(closestTo(copy, candidates), copy);
-    }
+    const elements = after.filter(isContainer);
+    if (!this.#mayLose(before, elements)) return;
+    const values = before.map(({ value }) => value);
+    for (const [origin, copy] of listCopiesOf(values, elements, this.old, this.kept))
+      this.compare(before[origin] as Place, copy);
   }
-}
 
-/** An object or array in a list, which the step has removed from the state or added to it. */
-interface Element extends Marks {
-  readonly value: JsonFields;
-  /** Its position among the list's objects and arrays. */
-  readonly index: number;
-  /** The number of elements before it that the state has both before and after the step. */
-  readonly gap: number;
-  /** Its id, or else all its marks. */
-  readonly identity: string;
-}
-
-function elementsOf(list: readonly object[], lasting: ReadonlySet<object>): Element[] {
-  const elements: Element[] = [];
-  for (const [index, value] of (list as JsonFields[]).entries()) {
-    if (lasting.has(value)) continue;
-    const marks = marksOf(value);
-    const identity = marks.id ?? marks.values.join();
-    elements.push({ ...marks, value, index, gap: index - elements.length, identity });
+  /** Whether any pairing of removed and added elements could show a loss. Most lists have the same fields throughout. */
+  #mayLose(before: readonly Place[], after: readonly object[]): boolean {
+    const removed = before.filter(({ value }) => !this.kept.has(value));
+    const added = after.filter((value) => !this.old.has(value));
+    if (added.length === 0) return false;
+    if (removed.some(({ parts }) => parts.some(({ value }) => !this.kept.has(value)))) return true;
+    const names = [...new Set(removed.flatMap(({ value }) => Object.keys(value)))];
+    return added.some((value) => names.some((name) => !Object.hasOwn(value, name)));
   }
-  return elements;
-}
-
-/** The marks that all these objects have, such as one currency. They do not tell one element from another. */
-function commonMarks(objects: readonly JsonFields[]): readonly string[] {
-  const [first = [], ...others] = objects.map((object) => marksOf(object).values);
-  return first.filter((mark) => others.every((marks) => marks.includes(mark)));
-}
-
-function mayBeCopy(old: Element, copy: Element, common: readonly string[]): boolean {
-  if (haveOtherIds(old, copy)) return false;
-  const isShared = (mark: string) => !common.includes(mark) && copy.values.includes(mark);
-  return old.gap === copy.gap || old.values.some(isShared);
-}
-
-/** The first candidate with the most equal fields, and among those with the fewest that the copy lacks. */
-function closestTo({ value: copy }: Element, candidates: readonly Element[]): Element | undefined {
-  let [closest, mostEqual, fewestLacking] = [candidates[0], -1, 0];
-  for (const candidate of candidates) {
-    const names = Object.keys(candidate.value);
-    const equal = names.filter((name) => candidate.value[name] === copy[name]).length;
-    const lacking = names.filter((name) => !Object.hasOwn(copy, name)).length;
-    if (equal === names.length) return candidate;
-    if (equal > mostEqual || (equal === mostEqual && lacking < fewestLacking))
-      [closest, mostEqual, fewestLacking] = [candidate, equal, lacking];
-  }
-  return closest;
 }
 
 function placesOf(state: object, shape: Shape | undefined): Place[] {

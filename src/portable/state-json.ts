@@ -10,12 +10,13 @@ import {
   parseJsonObject,
   pathText,
   quotePath,
+  withinStack,
 } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
-import { isTooDeep, TOO_DEEP } from "./json-depth.ts";
+import { isDeepAlready, MAX_LEVELS } from "./json-depth.ts";
 import { NestedKinds } from "./nested-kinds.ts";
 import { type Rename, RenamedFields } from "./renamed-fields.ts";
-import { ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
+import { type Loss, ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
 import {
   newerStateError,
   type StateReader,
@@ -26,8 +27,15 @@ import {
 /** Maximum bytes of a state's JSON, which travels with each message. */
 export const MAX_STATE_BYTES = 64 * 1024;
 
+/**
+ * Maximum losses of one step for which the schemas of its arguments run again. If all are omissions, the step has
+ * replaced the entries of many maps with its caller's, and the further losses are taken for omissions too.
+ */
+const MAX_PROBED_LOSSES = 20;
+
 const REPAIR_FIX = "put a valid state, which keeps the key's alarms";
-const OPTIONAL_FIX = "give each optional field the initial value undefined";
+const OPTIONAL_FIX =
+  "give each optional field the initial value undefined, and each map the initial value {}";
 const RENAME_FIX = `after a rename raise version and migrate, after a removal list the old name in droppedFields, or ${OPTIONAL_FIX}`;
 const LOSS_FIX =
   "change the object in place or spread it, or to lose the field, give it as undefined or list its name in droppedFields";
@@ -104,14 +112,19 @@ export class StateJson {
   ): object {
     if (stored === null) return JSON.parse(this.#initial);
     const fail = (problem: string) => stateError("the stored state", key, problem);
-    if (isTooDeep(stored)) throw fail(`${TOO_DEEP}, and ${REPAIR_FIX}`);
     let state = parseJsonObject(stored);
     if (state === null) throw fail(`is no JSON object: ${REPAIR_FIX}`);
+    const isDeep = isDeepAlready(stored);
+    if (isDeep)
+      withinStack(
+        () => JSON.stringify(state),
+        (problem) => fail(`${problem}, and ${REPAIR_FIX}`),
+      );
     const version = versionOfFields(state);
     if (version > this.version) throw newerStateError(key, version, this.version, reader);
     checkIntegers(stored, state, fail);
     if (VERSION_FIELD in state) delete state[VERSION_FIELD];
-    if (version < this.version) state = this.#migrated(key, state, version);
+    if (version < this.version) state = this.#migrated(key, state, version, isDeep);
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: ${REPAIR_FIX}`);
     // A caller's initial state may list only the fields that it reads, so only a step can tell a rename.
@@ -138,12 +151,29 @@ export class StateJson {
     return new ReplacedObjects(state, this.#shape);
   }
 
-  /** Throws `handler_failed` if the step has replaced one of these objects, and so lost a field that its code may not know. */
-  checkReplaced(key: string, objects: ReplacedObjects): void {
-    const lost = objects.findLostField(this.#dropped);
-    if (lost === undefined) return;
-    const problem = `would lose the field ${quotePath(lost)}, since the step has replaced its object`;
-    throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
+  /** The fields that the step would lose by replacing one of these objects. */
+  findLosses(objects: ReplacedObjects): Loss[] {
+    return objects.findLosses(this.#dropped);
+  }
+
+  /** Rejects with `handler_failed` for a lost field that the step's code may not know, since its caller has not omitted it. */
+  async checkLosses(
+    key: string,
+    losses: readonly Loss[],
+    findOmitted: (loss: Loss) => Promise<string[]> | undefined,
+  ): Promise<void> {
+    const omitted = new Set<string>();
+    let probes = 0;
+    for (const loss of losses) {
+      const findLost = () => Object.keys(loss.fields).find((name) => !omitted.has(name));
+      if (findLost() === undefined) continue;
+      if (++probes > MAX_PROBED_LOSSES) return;
+      for (const name of (await findOmitted(loss)) ?? []) omitted.add(name);
+      const lost = findLost();
+      if (lost === undefined) continue;
+      const problem = `would lose the field ${quotePath([...loss.path, lost])}, since the step has replaced its object`;
+      throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
+    }
   }
 
   /**
@@ -160,7 +190,7 @@ export class StateJson {
     return this.#generated.some((name) => !Object.hasOwn(fields, name));
   }
 
-  #migrated(key: string, stored: JsonFields, from: number): JsonFields {
+  #migrated(key: string, stored: JsonFields, from: number, isDeep: boolean): JsonFields {
     const what = `the migration from version ${from}`;
     let result: unknown;
     try {
@@ -173,7 +203,9 @@ export class StateJson {
     if (!isObject(result)) throw fail(`is ${kindOf(result)}: return the new state`);
     // Copy the result, since `migrate` may return objects that the program still uses, and the step would change
     // them.
-    const state = JSON.parse(faithfulJson(result, fail)) as JsonFields;
+    const state = JSON.parse(
+      faithfulJson(result, fail, isDeep ? Infinity : MAX_LEVELS),
+    ) as JsonFields;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
     const changed = this.#changedKind(state);
     if (changed !== null) throw fail(`${changed}: correct migrate`);
@@ -184,11 +216,12 @@ export class StateJson {
   encodeChanged(
     key: string,
     state: object,
+    stored: string | null,
     before: string | null,
     warnings?: FieldWarnings,
   ): string | undefined {
     const fail = (problem: string) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail);
+    const json = faithfulJson(state, fail, isDeepAlready(stored) ? Infinity : MAX_LEVELS);
     if (json === before) return undefined;
     if (VERSION_FIELD in state) throw fail(OWN_VERSION);
     const missing = this.#missingField(state as JsonFields);

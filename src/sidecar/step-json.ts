@@ -6,8 +6,8 @@ import type {
   StepRequest,
 } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject } from "../portable/faithful-json.ts";
-import { isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
+import { parseJsonObject, withinStack } from "../portable/faithful-json.ts";
+import { isDeepAlready, isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
 import { isObject } from "../runtime/value-kinds.ts";
 
 type FieldTypes = Readonly<Record<string, string>>;
@@ -75,7 +75,7 @@ export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
 /** Reads the body of a response. `stored` is the state of the request. Throws `handler_failed`. */
 export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutcome {
   const text = textOf(body) ?? "";
-  if (isTooDeep(text, 1)) throw responseError(`has a state that ${TOO_DEEP}`);
+  if (isTooDeep(text, 1) && !isDeepAlready(stored)) throw stateError(TOO_DEEP);
   const response = responseOf(text);
   if (response.delete && response.state)
     throw responseError("has delete and state: give one of them");
@@ -90,9 +90,15 @@ export function stepOutcomeOf(body: Uint8Array, stored: string | null): StepOutc
 
 /** The JSON of the response's state; undefined if it equals the stored one. */
 function changedState(response: string, stored: string | null): string | undefined {
-  const state = JSON.stringify(parseExactly(response).state);
-  if (stored === null || isTooDeep(stored)) return state;
-  return state === JSON.stringify(parseExactly(stored)) ? undefined : state;
+  const state = withinStack(() => JSON.stringify(parseExactly(response).state), stateError);
+  // A state within the limit differs from a deeper one, and may replace one that is too deep to parse.
+  if (stored === null || (isDeepAlready(stored) && !isTooDeep(state))) return state;
+  const before = withinStack(() => JSON.stringify(parseExactly(stored)), stateError);
+  return state === before ? undefined : state;
+}
+
+function stateError(problem: string): HedgerowError {
+  return responseError(`has a state that ${problem}`);
 }
 
 function messageFields(data: Uint8Array): { message: string } | { messageBase64: string } {

@@ -4,7 +4,7 @@ import type { AlarmChange, AlarmPolicies, StepOutcome, StepRunner } from "../api
 import { HedgerowError } from "../errors.ts";
 import { exceeds } from "../limits.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
-import { isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
+import { isDeepAlready, isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
 import { MAX_STATE_BYTES } from "../portable/state-json.ts";
 import { MAX_ALARM_DELAY_MS } from "../portable/step-calls.ts";
 import type { NamedAlarms, StoredAlarm } from "./stored-alarm.ts";
@@ -117,7 +117,8 @@ function problemOf(
   if (problem !== null || state === undefined) return problem;
   if (exceeds(state, MAX_STATE_BYTES))
     return `gives a state of ${Buffer.byteLength(state)} bytes: give at most ${MAX_STATE_BYTES}`;
-  if (isTooDeep(state)) return `gives a state that ${TOO_DEEP}`;
+  if (isTooDeep(state) && !isDeepAlready(stored.state.value))
+    return `gives a state that ${TOO_DEEP}`;
   const isValid = state.isWellFormed() && parseJsonObject(state) !== null;
   return isValid ? null : "gives a state that is no JSON object: give an object";
 }

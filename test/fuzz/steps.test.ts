@@ -67,10 +67,14 @@ test("a state that is nested too deeply fails the step", () => {
   const json = new StateJson("initial", { initial: GAME }, "required");
   const reads = [
     () => json.decode("games/7", deep),
-    () => json.encodeChanged("games/7", JSON.parse(deep), null),
+    () => json.encodeChanged("games/7", JSON.parse(deep), null, null),
+    () => json.encodeChanged("games/7", JSON.parse(deep), deep, null),
     () => stepOutcomeOf(bytes(`{"state":${deep}}`), null),
+    () => stepOutcomeOf(bytes(`{"state":${deep}}`), deep),
   ];
   const error = { code: "handler_failed", message: expect.stringContaining("nested too deeply") };
   for (const read of reads) expect(read).toThrow(expect.objectContaining(error));
   expect(stepOutcomeOf(bytes('{"state":{}}'), deep).state).toBe("{}");
+  const old = (leaf: number) => `{"a":${"[".repeat(500)}${leaf}${"]".repeat(500)}}`;
+  expect(stepOutcomeOf(bytes(`{"state":${old(2)}}`), old(1)).state).toBe(old(2));
 });

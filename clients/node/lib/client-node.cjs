@@ -954,6 +954,9 @@ function isTooDeep(text, outerLevels = 0) {
   }
   return false;
 }
+function isDeepAlready(stored) {
+  return stored !== null && isTooDeep(stored);
+}
 function countUpTo(text, character, limit) {
   let count = 0;
   let at = text.indexOf(character);
@@ -984,16 +987,27 @@ function parseJsonObject(text) {
     return null;
   }
 }
-function faithfulJson(value, fail) {
-  const misfit = isPlainScalar(value) ? null : misfitOf(value, { parents: [], path: [], fail });
-  if (misfit !== null)
-    throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
-  return JSON.stringify(value);
+function faithfulJson(value, fail, maxLevels = MAX_LEVELS) {
+  if (isPlainScalar(value))
+    return JSON.stringify(value);
+  return withinStack(() => {
+    const misfit = misfitOf(value, { parents: [], path: [], maxLevels, fail });
+    if (misfit !== null)
+      throw fail(`${describe(misfit)}: ${PLAIN_FIX}`);
+    return JSON.stringify(value);
+  }, fail);
+}
+function withinStack(walk, fail) {
+  try {
+    return walk();
+  } catch (error) {
+    throw error instanceof RangeError ? fail(TOO_DEEP) : error;
+  }
 }
 function checkIntegers(text, parsed, fail, field) {
   if (!MANY_DIGITS.test(text))
     return;
-  const rounded = roundedInteger(text, parsed, field);
+  const rounded = withinStack(() => roundedInteger(text, parsed, field), fail);
   if (rounded !== null)
     throw fail(`${describe(rounded)}: store that number as a string`);
 }
@@ -1002,12 +1016,12 @@ function isPlainScalar(value) {
   return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
 }
 function misfitOf(value, walk) {
-  const { parents, path, fail } = walk;
+  const { parents, path, maxLevels, fail } = walk;
   if (typeof value !== "object" || value === null)
     return { path, kind: typeof value === "number" ? String(value) : kindOf(value) };
   if (parents.includes(value))
     return { path, kind: "a cycle" };
-  if (parents.length === MAX_LEVELS)
+  if (parents.length === maxLevels)
     throw fail(TOO_DEEP);
   const isArray = Array.isArray(value);
   if (!isArray && !isPlain(value))
@@ -1054,6 +1068,9 @@ function firstDifference(first, second) {
 function describe({ path, kind }) {
   return path.length === 0 ? `is ${kind}` : `has ${kind} in the field ${quotePath(path)}`;
 }
+function valueAt(root, path) {
+  return path.reduce((parent, name) => parent?.[name], root);
+}
 function quotePath(path) {
   return JSON.stringify(pathText(path));
 }
@@ -1081,7 +1098,7 @@ class DroppedFieldFinder {
   async #judge(input, output, all) {
     const passed = objectsOf(output);
     const asked = new Map;
-    const hasSpied = await this.#run(spyOn(input, asked)) !== null;
+    const hasSpied = await tryValidate(this.validate, spyOn(input, asked)) !== null;
     const isAsked = (parent, name) => !hasSpied || asked.get(parent)?.has(String(name)) === true;
     const isSeen = ({ parent, output }) => isContainer(output) || [...asked.get(parent) ?? []].some((name) => name !== "then");
     const suspects = all.filter((suspect) => !passed.has(suspect.parent) && isSeen(suspect));
@@ -1108,16 +1125,16 @@ class DroppedFieldFinder {
       const parent = path.slice(0, -1).reduce((value, name) => value[name], copy);
       Object.defineProperty(parent, path.at(-1), { value: PROBE });
     }
-    const result = await this.#run(copy);
+    const result = await tryValidate(this.validate, copy);
     return result !== null && isSame(result.value, output);
   }
-  async #run(copy) {
-    try {
-      const result = await this.validate(copy);
-      return result.issues ? null : result;
-    } catch {
-      return null;
-    }
+}
+async function tryValidate(validate, copy) {
+  try {
+    const result = await validate(copy);
+    return result.issues ? null : result;
+  } catch {
+    return null;
   }
 }
 function suspectsOf(parent, output, path, found) {
@@ -1252,6 +1269,46 @@ class FieldWarnings {
   }
 }
 
+// src/portable/omitted-fields.ts
+var MAX_SOURCES = 8;
+var UNDECLARED = "hedgerow.undeclared";
+async function omittedFieldsOf(validate, argument, { fields, replacement }) {
+  const names = Object.keys(replacement);
+  let sources = 0;
+  for (const [object, path] of objectsIn(argument, [])) {
+    const shared = names.filter((name) => Object.hasOwn(object, name)).length;
+    const isWhole = shared === names.length && shared === Object.keys(object).length;
+    if (!isWhole && shared === 0)
+      continue;
+    const keptOf = async (added) => {
+      const result = await tryValidate(validate, withFields(argument, path, added));
+      const output = valueAt(result?.value, path);
+      return Object.keys(added).filter((name) => isObject(output) && Object.hasOwn(output, name));
+    };
+    const absent = Object.entries(fields).filter(([name]) => !Object.hasOwn(object, name));
+    const kept = await keptOf(Object.fromEntries(absent));
+    const isDeclared = async () => (await keptOf({ [UNDECLARED]: absent[0]?.[1] })).length === 0;
+    if (kept.length > 0 && (isWhole || await isDeclared()))
+      return kept;
+    if (++sources === MAX_SOURCES)
+      break;
+  }
+  return [];
+}
+function* objectsIn(value, path) {
+  if (isObject(value))
+    yield [value, path];
+  for (const [name, part] of isContainer(value) ? Object.entries(value) : [])
+    if (isContainer(part))
+      yield* objectsIn(part, [...path, name]);
+}
+function withFields(value, [name, ...rest], fields) {
+  if (name === undefined)
+    return { ...value, ...fields };
+  const part = { [name]: withFields(value[name], rest, fields) };
+  return Array.isArray(value) ? Object.assign([...value], part) : { ...value, ...part };
+}
+
 // src/portable/actor-arguments.ts
 var INVALID_CALL = "hedgerow.invalid_call";
 var UNKNOWN_METHOD = "hedgerow.unknown_method";
@@ -1317,6 +1374,10 @@ class ArgumentChecker {
         return this.#issueError(args, index, result.issues[0]).text;
     }
     return null;
+  }
+  async findOmitted(args, loss) {
+    const found = this.#types.map(({ validate }, index) => omittedFieldsOf(validate, args[index], loss));
+    return (await Promise.all(found)).flat();
   }
   #add(result, args, site, checked) {
     const index = checked.length;
@@ -1396,9 +1457,6 @@ function fillNull(root, issue) {
 function pathOfIssue(issue) {
   return issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
 }
-function valueAt(root, path) {
-  return path.reduce((parent, name) => parent?.[name], root);
-}
 function describeIssue(issue, given) {
   const path = pathOfIssue(issue);
   const problem = issue?.message ?? "its schema refuses it";
@@ -1422,6 +1480,10 @@ function dispatcherOf(methods) {
     const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
     throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
   };
+}
+function findOmitted(methods, call, loss) {
+  const { method, args } = decodeCall(call);
+  return new ArgumentChecker(method, methods[method]?.parameters ?? []).findOmitted(args, loss);
 }
 function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
@@ -1654,6 +1716,93 @@ function declaredBy(values) {
   };
 }
 
+// src/portable/list-copies.ts
+var MAX_CANDIDATES = 8;
+function* listCopiesOf(before, after, old, kept) {
+  const common = commonMarks(before.filter((value) => kept.has(value)));
+  const removed = new RemovedElements(elementsOf(before, kept, common));
+  const changed = [];
+  for (const copy of elementsOf(after, old, common)) {
+    const origin = removed.takeClosest(copy, copy.identities);
+    if (origin === undefined)
+      changed.push(copy);
+    else
+      yield [origin.index, copy.value];
+  }
+  for (const copy of changed) {
+    const origin = removed.takeClosest(copy, copy.hints);
+    if (origin !== undefined)
+      yield [origin.index, copy.value];
+  }
+}
+
+class RemovedElements {
+  #groups = new Map;
+  constructor(elements) {
+    for (const element of elements) {
+      for (const name of [...element.identities, ...element.hints])
+        this.#groups.set(name, (this.#groups.get(name) ?? new Set).add(element));
+    }
+  }
+  takeClosest(copy, groups) {
+    const candidates = new Set;
+    for (const name of groups) {
+      let count = 0;
+      for (const element of this.#groups.get(name) ?? []) {
+        if (!haveOtherIds(element, copy))
+          candidates.add(element);
+        if (++count === MAX_CANDIDATES)
+          break;
+      }
+    }
+    const closest = closestTo(copy, candidates);
+    if (closest === undefined)
+      return;
+    for (const name of [...closest.identities, ...closest.hints])
+      this.#groups.get(name)?.delete(closest);
+    return closest;
+  }
+}
+function elementsOf(list, lasting, common) {
+  const elements = [];
+  for (const [index, value] of list.entries()) {
+    if (lasting.has(value))
+      continue;
+    const marks = marksOf(value);
+    const identity = `identity ${marks.id ?? marks.values.join()}`;
+    const place = `after ${index - elements.length} lasting elements`;
+    const names = Object.keys(value).join();
+    const scalars = Object.values(value).filter((field) => !isContainer(field));
+    const identities = [`${identity} ${names} ${scalars.join()}`, `${identity} ${names}`, identity];
+    const hints = [`${place} ${names}`, place, ...marks.values.filter((mark) => !common.has(mark))];
+    elements.push({ ...marks, value, index, identities, hints });
+  }
+  return elements;
+}
+function commonMarks(objects) {
+  let common = new Set(marksOf(objects[0] ?? {}).values);
+  for (const object of objects) {
+    if (common.size === 0)
+      break;
+    common = new Set(marksOf(object).values.filter((mark) => common.has(mark)));
+  }
+  return common;
+}
+function closestTo({ value: copy }, candidates) {
+  let closest;
+  let [mostEqual, fewestLacking] = [-1, 0];
+  for (const candidate of candidates) {
+    const names = Object.keys(candidate.value);
+    const equal = names.filter((name) => candidate.value[name] === copy[name]).length;
+    const lacking = names.filter((name) => !Object.hasOwn(copy, name)).length;
+    if (equal === names.length)
+      return candidate;
+    if (equal > mostEqual || equal === mostEqual && lacking < fewestLacking)
+      [closest, mostEqual, fewestLacking] = [candidate, equal, lacking];
+  }
+  return closest;
+}
+
 // src/portable/replaced-objects.ts
 function shapeOf(initial) {
   if (!isContainer(initial) || Array.isArray(initial))
@@ -1668,10 +1817,10 @@ class ReplacedObjects {
     this.state = state;
     this.#before = placesOf(state, shape);
   }
-  findLostField(dropped) {
+  findLosses(dropped) {
     const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
     if (replaced.length === 0)
-      return;
+      return [];
     const old = new Set(this.#before.map(({ value }) => value));
     const kept = new Set(placesOf(this.state, undefined).map(({ value }) => value));
     const comparison = new Comparison(old, kept, dropped);
@@ -1687,7 +1836,7 @@ class ReplacedObjects {
     }
     for (const list of lists)
       comparison.compareElements(list.parts, list.value);
-    return comparison.lost;
+    return comparison.losses;
   }
 }
 
@@ -1695,101 +1844,60 @@ class Comparison {
   old;
   kept;
   dropped;
-  lost;
+  losses = [];
   constructor(old, kept, dropped) {
     this.old = old;
     this.kept = kept;
     this.dropped = dropped;
   }
   compare(place, successor) {
-    const { value, shape } = place;
+    const { value } = place;
     if (!isContainer(successor) || this.old.has(successor) || this.kept.has(value))
       return;
     if (Array.isArray(value) !== Array.isArray(successor))
       return;
     if (Array.isArray(successor))
-      return this.compareElements(place.parts, successor);
-    const [before, after] = [value, successor];
+      this.compareElements(place.parts, successor);
+    else
+      this.#compareFields(place, successor);
+  }
+  #compareFields(place, after) {
+    const [before, shape] = [place.value, place.shape];
     if (haveOtherTags(before, after) || haveOtherIds(marksOf(before), marksOf(after)))
       return;
     const isShared = (name) => Object.hasOwn(after, name);
     const names = Object.keys(before);
     const isRecord = shape ? shape.size > 0 : names.some(isShared);
     const isLost = (name) => !isShared(name) && !shape?.has(name) && !this.dropped.has(name);
-    const name = isRecord ? names.find(isLost) : undefined;
-    if (name !== undefined)
-      this.lost ??= [...pathOf(place), name];
+    const lost = isRecord ? Object.entries(before).filter(([name]) => isLost(name)) : [];
+    if (lost.length > 0)
+      this.losses.push({
+        path: pathOf(place),
+        fields: Object.fromEntries(lost),
+        replacement: after
+      });
     for (const part of place.parts)
       if (isShared(part.name))
         this.compare(part, after[part.name]);
   }
   compareElements(before, after) {
-    const removed = elementsOf(before.map(({ value }) => value), this.kept);
-    const added = elementsOf(after.filter(isContainer), this.old);
-    if (removed.length === 0 || added.length === 0)
+    const elements = after.filter(isContainer);
+    if (!this.#mayLose(before, elements))
       return;
-    const stayed = before.filter(({ value }) => this.kept.has(value));
-    const common = commonMarks(stayed.map(({ value }) => value));
-    const byIdentity = new Map;
-    for (const element of removed) {
-      const alike = byIdentity.get(element.identity) ?? [];
-      byIdentity.set(element.identity, alike);
-      alike.push(element);
-    }
-    const unmatched = new Set(removed);
-    const changed = [];
-    const settle = (origin, copy) => {
-      if (origin === undefined)
-        return;
-      unmatched.delete(origin);
-      this.compare(before[origin.index], copy.value);
-    };
-    for (const copy of added) {
-      const alike = byIdentity.get(copy.identity)?.filter((each) => unmatched.has(each)) ?? [];
-      if (alike.length === 0)
-        changed.push(copy);
-      else
-        settle(closestTo(copy, alike), copy);
-    }
-    for (const copy of changed) {
-      const candidates = [...unmatched].filter((each) => mayBeCopy(each, copy, common));
-      settle(closestTo(copy, candidates), copy);
-    }
+    const values = before.map(({ value }) => value);
+    for (const [origin, copy] of listCopiesOf(values, elements, this.old, this.kept))
+      this.compare(before[origin], copy);
   }
-}
-function elementsOf(list, lasting) {
-  const elements = [];
-  for (const [index, value] of list.entries()) {
-    if (lasting.has(value))
-      continue;
-    const marks = marksOf(value);
-    const identity = marks.id ?? marks.values.join();
-    elements.push({ ...marks, value, index, gap: index - elements.length, identity });
+  #mayLose(before, after) {
+    const removed = before.filter(({ value }) => !this.kept.has(value));
+    const added = after.filter((value) => !this.old.has(value));
+    if (added.length === 0)
+      return false;
+    if (removed.some(({ parts }) => parts.some(({ value }) => !this.kept.has(value))))
+      return true;
+    const names = [...new Set(removed.flatMap(({ value }) => Object.keys(value)))];
+    return added.some((value) => names.some((name) => !Object.hasOwn(value, name)));
   }
-  return elements;
-}
-function commonMarks(objects) {
-  const [first = [], ...others] = objects.map((object) => marksOf(object).values);
-  return first.filter((mark) => others.every((marks) => marks.includes(mark)));
-}
-function mayBeCopy(old, copy, common) {
-  if (haveOtherIds(old, copy))
-    return false;
-  const isShared = (mark) => !common.includes(mark) && copy.values.includes(mark);
-  return old.gap === copy.gap || old.values.some(isShared);
-}
-function closestTo({ value: copy }, candidates) {
-  let [closest, mostEqual, fewestLacking] = [candidates[0], -1, 0];
-  for (const candidate of candidates) {
-    const names = Object.keys(candidate.value);
-    const equal = names.filter((name) => candidate.value[name] === copy[name]).length;
-    const lacking = names.filter((name) => !Object.hasOwn(copy, name)).length;
-    if (equal === names.length)
-      return candidate;
-    if (equal > mostEqual || equal === mostEqual && lacking < fewestLacking)
-      [closest, mostEqual, fewestLacking] = [candidate, equal, lacking];
-  }
-  return closest;
 }
 function placesOf(state, shape) {
   const places = [{ value: state, name: "", parent: null, shape, parts: [] }];
@@ -1834,8 +1942,9 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
 
 // src/portable/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
+var MAX_PROBED_LOSSES = 20;
 var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
-var OPTIONAL_FIX = "give each optional field the initial value undefined";
+var OPTIONAL_FIX = "give each optional field the initial value undefined, and each map the initial value {}";
 var RENAME_FIX = `after a rename raise version and migrate, after a removal list the old name in droppedFields, or ${OPTIONAL_FIX}`;
 var LOSS_FIX = "change the object in place or spread it, or to lose the field, give it as undefined or list its name in droppedFields";
 var OWN_VERSION = `has the reserved field "${VERSION_FIELD}": remove it, and use the option version`;
@@ -1871,11 +1980,12 @@ class StateJson {
     if (stored === null)
       return JSON.parse(this.#initial);
     const fail = (problem) => stateError("the stored state", key, problem);
-    if (isTooDeep(stored))
-      throw fail(`${TOO_DEEP}, and ${REPAIR_FIX}`);
     let state = parseJsonObject(stored);
     if (state === null)
       throw fail(`is no JSON object: ${REPAIR_FIX}`);
+    const isDeep = isDeepAlready(stored);
+    if (isDeep)
+      withinStack(() => JSON.stringify(state), (problem) => fail(`${problem}, and ${REPAIR_FIX}`));
     const version = versionOfFields(state);
     if (version > this.version)
       throw newerStateError(key, version, this.version, reader);
@@ -1883,7 +1993,7 @@ class StateJson {
     if (VERSION_FIELD in state)
       delete state[VERSION_FIELD];
     if (version < this.version)
-      state = this.#migrated(key, state, version);
+      state = this.#migrated(key, state, version, isDeep);
     const changed = this.#changedKind(state);
     if (changed !== null)
       throw fail(`${changed}: ${REPAIR_FIX}`);
@@ -1906,12 +2016,26 @@ class StateJson {
   noteObjects(state) {
     return new ReplacedObjects(state, this.#shape);
   }
-  checkReplaced(key, objects) {
-    const lost = objects.findLostField(this.#dropped);
-    if (lost === undefined)
-      return;
-    const problem = `would lose the field ${quotePath(lost)}, since the step has replaced its object`;
-    throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
+  findLosses(objects) {
+    return objects.findLosses(this.#dropped);
+  }
+  async checkLosses(key, losses, findOmitted) {
+    const omitted = new Set;
+    let probes = 0;
+    for (const loss of losses) {
+      const findLost = () => Object.keys(loss.fields).find((name) => !omitted.has(name));
+      if (findLost() === undefined)
+        continue;
+      if (++probes > MAX_PROBED_LOSSES)
+        return;
+      for (const name of await findOmitted(loss) ?? [])
+        omitted.add(name);
+      const lost = findLost();
+      if (lost === undefined)
+        continue;
+      const problem = `would lose the field ${quotePath([...loss.path, lost])}, since the step has replaced its object`;
+      throw stateError("the new state", key, `${problem}: ${LOSS_FIX}`);
+    }
   }
   mayDecodeDifferently(key, stored, decoded) {
     if (this.version === 1 && this.#generated.length === 0)
@@ -1924,7 +2048,7 @@ class StateJson {
     const fields = JSON.parse(stored);
     return this.#generated.some((name) => !Object.hasOwn(fields, name));
   }
-  #migrated(key, stored, from) {
+  #migrated(key, stored, from, isDeep) {
     const what = `the migration from version ${from}`;
     let result;
     try {
@@ -1936,7 +2060,7 @@ class StateJson {
     const fail = (problem) => stateError(`the result of ${what}`, key, problem);
     if (!isObject(result))
       throw fail(`is ${kindOf(result)}: return the new state`);
-    const state = JSON.parse(faithfulJson(result, fail));
+    const state = JSON.parse(faithfulJson(result, fail, isDeep ? Infinity : MAX_LEVELS));
     if (VERSION_FIELD in state)
       throw fail(OWN_VERSION);
     const changed = this.#changedKind(state);
@@ -1944,9 +2068,9 @@ class StateJson {
       throw fail(`${changed}: correct migrate`);
     return state;
   }
-  encodeChanged(key, state, before, warnings) {
+  encodeChanged(key, state, stored, before, warnings) {
     const fail = (problem) => stateError("the new state", key, problem);
-    const json = faithfulJson(state, fail);
+    const json = faithfulJson(state, fail, isDeepAlready(stored) ? Infinity : MAX_LEVELS);
     if (json === before)
       return;
     if (VERSION_FIELD in state)
@@ -2142,7 +2266,14 @@ function checkedActor(what, given) {
     name,
     result && new ResultChecker(name, result)
   ]));
-  const checked = { ...keyState, handleMessage, prefix, results, methodNames: [...results.keys()] };
+  const checked = {
+    ...keyState,
+    handleMessage,
+    prefix,
+    results,
+    methodNames: [...results.keys()],
+    findOmitted: (call, loss) => findOmitted(methods, call, loss)
+  };
   checkedActors.set(given, checked);
   return checked;
 }
@@ -2364,12 +2495,14 @@ class KeyStateRunner {
     const { change } = calls;
     if (change.delete)
       return { reply, delete: true };
-    let changed = json.encodeChanged(context.key, state, before, warnings);
+    let changed = json.encodeChanged(context.key, state, stored, before, warnings);
     if (changed !== undefined) {
-      if (objects !== null)
-        json.checkReplaced(context.key, objects);
+      const losses = objects === null ? [] : json.findLosses(objects);
+      const findOmitted = data === null ? undefined : keyState.findOmitted;
+      if (losses.length > 0)
+        await json.checkLosses(context.key, losses, (loss) => findOmitted?.(data, loss));
     } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
-      changed = json.encodeChanged(context.key, state, null, warnings);
+      changed = json.encodeChanged(context.key, state, stored, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
 }
@@ -2778,7 +2911,7 @@ function isLoopbackUrl(url) {
 }
 
 // src/observe/format.ts
-function withFields(message, fields) {
+function withFields2(message, fields) {
   const head = oneLine(message);
   const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
   return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
@@ -2807,8 +2940,8 @@ function escapeCharacter(character) {
 var stderrLogger = {
   debug() {},
   info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields2(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields2(message, fields)}`)
 };
 
 // src/runtime/real-time.ts

@@ -1,6 +1,7 @@
 """Old and new code take turns on one state. A step keeps what its type lacks, or fails and stores nothing."""
 
 import json
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field, make_dataclass, replace
 from enum import Enum
@@ -221,5 +222,48 @@ def test_a_value_has_at_most_100_levels() -> None:
     assert after_step(dict, {"a": nested(99)}, lambda state: state.update(b=state["a"]))["b"] == nested(99)
     with pytest.raises(hedgerow.HandlerFailedError, match=f"new state .* {limit}"):
         after_step(dict, {"a": nested(99)}, lambda state: state.update(a=[state["a"]]))
+    handlers = hedgerow.KeyState(dict, on_message=lambda *_: "")
     with pytest.raises(hedgerow.HandlerFailedError, match=f"stored state .* {limit}"):
-        after_step(dict, {"a": nested(100)}, lambda _: None)
+        OfflineKey(handlers, state='{"a":' + "[" * 30_000 + "]" * 30_000 + "}").send("")
+
+
+def test_a_state_that_an_older_release_has_stored_with_more_levels_opens_and_changes() -> None:
+    stored = {"a": nested(150)}
+    assert after_step(dict, stored, lambda _: None) == stored
+    assert after_step(dict, stored, lambda state: state.update(b=1)) == {**stored, "b": 1}
+    assert after_step(dataclass_of(steps=0), {**stored, "steps": 0}, count) == {**stored, "steps": 1}
+
+
+def lines_in(run: Callable[[], object]) -> int:
+    """Counts the lines that run. Unlike a time, their number does not depend on the machine's load."""
+    lines, tracer = 0, sys.gettrace()
+
+    def count_line(*_: object) -> Any:
+        nonlocal lines
+        lines += 1
+        return count_line
+
+    sys.settrace(count_line)
+    try:
+        run()
+    finally:
+        sys.settrace(tracer)
+    return lines
+
+
+@pytest.mark.parametrize("target", ["lines", "shipped"])
+@pytest.mark.parametrize("name", ["id", "sku"])
+def test_the_work_of_replacing_all_lines_grows_with_their_number(target: str, name: str) -> None:
+    line = make_dataclass("Line", [(name, str)])
+    lists = [(each, list[line], field(default_factory=list)) for each in ("lines", "shipped")]  # type: ignore[valid-type]
+    kind = make_dataclass("Order", lists)
+
+    def work_for(size: int) -> int:
+        def change(order: Any) -> None:
+            del order.lines[:-1]
+            getattr(order, target).extend(line(f"new{n}") for n in range(size))
+
+        stored = {"lines": [{name: f"old{n}", "discount": 1} for n in range(size)], "shipped": []}
+        return lines_in(lambda: after_step(kind, stored, change))
+
+    assert work_for(400) < 4.5 * work_for(100)

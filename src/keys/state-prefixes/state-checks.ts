@@ -2,6 +2,7 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { exceeds } from "../../limits.ts";
 import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { isTooDeep, TOO_DEEP } from "../../portable/json-depth.ts";
 import { MAX_STATE_BYTES } from "../../portable/state-json.ts";
 import { VERSION_FIELD, versionOfFields } from "../../portable/state-version.ts";
 import { isTombstone } from "../marks.ts";
@@ -31,6 +32,7 @@ export function checkStates(
       const problem = `has ${Buffer.byteLength(value)} bytes, the limit is ${MAX_STATE_BYTES}`;
       throw new HedgerowError("too_large", `${state} ${problem}: make it smaller`);
     }
+    if (isTooDeep(value)) throw usageError(`${state} ${TOO_DEEP}`);
     const fields = parseJsonObject(value);
     if (fields === null)
       throw usageError(`${state} is no JSON object: give an object, or a key outside the prefix`);

@@ -152,10 +152,14 @@ const STATES: readonly Case[] = [
     [message("add", { ...INITIAL, Count: 7 }), stores({ count: 1, Count: 7 })],
     [message("add", { Count: 7 }), failure("games/7", "count", "Count")],
   ),
-  played("a stored state has at most 100 levels", [
-    message("add", `{"later":${"[".repeat(30_000)}${"]".repeat(30_000)}}`),
-    failure("games/7", "the limit is 100 levels"),
-  ]),
+  played(
+    "a stored state with over 100 levels opens, and one that cannot be read names the limit",
+    [
+      message("add", withLevels(120)),
+      { change: { state: { containing: ['"count":1', "[".repeat(120)] } } },
+    ],
+    [message("add", withLevels(30_000)), failure("games/7", "the limit is 100 levels")],
+  ),
   played("an integer beyond 2^53 is kept exactly, or fails the step", [
     message("add", JSON.stringify(INITIAL).replace("{", '{"later":{"id":9007199254740993},')),
     {
@@ -429,3 +433,8 @@ const ATTACHING: readonly Case[] = [
 ];
 
 export const STEPS: readonly Case[] = [...STATES, ...ALARMS, ...RUNNING, ...ATTACHING];
+
+function withLevels(levels: number): string {
+  const later = `${"[".repeat(levels)}${"]".repeat(levels)}`;
+  return JSON.stringify(INITIAL).replace("{", `{"later":${later},`);
+}

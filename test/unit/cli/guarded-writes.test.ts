@@ -120,7 +120,7 @@ test("the erasure of a mistyped key fails, a repeated one succeeds, and lists sh
   expect((await run(["keys", "subs/", "--json"])).stdout).toContain("subs/ a b\u00a0");
 });
 
-test("no write stores a state that is too large or no JSON object, also at a node without shards", async () => {
+test("no write stores a state that is too large, too deep or no JSON object, also at a node without shards", async () => {
   const store = `sqlite:${join(await temporaryFolder(), "hedgerow.db")}`;
   await (await startStateNode(["subs/"], { store })).node.stop();
   const address = "127.0.0.1:0";
@@ -135,7 +135,8 @@ test("no write stores a state that is too large or no JSON object, also at a nod
       (value: string) => cluster.update(key, () => value),
       (value: string) => cluster.transaction({ put: ["a", key].map((key) => ({ key, value })) }),
     ]) {
-      for (const value of ["", "[]", "null", '{"a":'])
+      const tooDeep = `{"a":${"[".repeat(100)}${"]".repeat(100)}}`;
+      for (const value of ["", "[]", "null", '{"a":', tooDeep])
         expect(await failureOf(write(value))).toMatchObject({ code: "invalid_argument" });
       expect(await failureOf(write(stateOf(LIMIT + 1)))).toMatchObject({ code: "too_large" });
     }

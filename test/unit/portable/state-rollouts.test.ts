@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { z } from "zod";
 import { actor, type KeyState, method } from "../../../src/index.ts";
+import { ReplacedObjects } from "../../../src/portable/replaced-objects.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { callerOf, stepsOf } from "./actor-kit.ts";
 
@@ -141,7 +142,9 @@ const Deep = actor({
   initial: { a: null as unknown },
   methods: {
     echo: method([z.any()], (_state, _step, value) => value),
-    deepen: method((state) => void (state.a = [state.a])),
+    deepen: method((state) => {
+      state.a = [state.a];
+    }),
   },
 });
 
@@ -162,4 +165,87 @@ test("an argument, a result and a state have at most 100 levels", async () => {
   const deepen = (levels: number) => send('{"method":"deepen"}', `{"a":${nested(levels)}}`);
   expect((await deepen(98)).state).toBe(`{"a":${nested(99)}}`);
   for (const levels of [99, 30_000]) await expect(deepen(levels)).rejects.toThrow(LIMIT);
+});
+
+test("a state that an older release has stored with more levels opens, changes and migrates", async () => {
+  const stored = `{"a":${nested(500)}}`;
+  const { state } = await stepsOf({ actors: [Deep] }).send('{"method":"deepen"}', stored);
+  expect(state).toBe(`{"a":${nested(501)}}`);
+  const read = await callerOf(Deep, async () => stored)
+    .handle()
+    .state();
+  expect(read).toEqual(JSON.parse(stored));
+  const options = { version: 2, migrate: ({ a }: State) => ({ b: a }) };
+  const migrated = await afterStep({ b: null, n: 0 }, JSON.parse(stored), (s) => s.n++, options);
+  expect(migrated.b).toEqual(JSON.parse(nested(500)));
+});
+
+const Address = z.object({ city: z.string(), floor: z.int().optional() });
+const Customer = actor({
+  prefix: "a/",
+  initial: { address: null as unknown, earlier: [] as unknown[] },
+  methods: {
+    move: method([Address], (state, _step, address) => {
+      state.address = address;
+    }),
+    stamp: method([Address.strict()], (state, _step, to) => {
+      state.address = { ...to, at: 1 };
+    }),
+    setAll: method([z.array(Address)], (state, _step, all) => {
+      state.earlier = all;
+    }),
+    setAny: method([z.any()], (state, _step, address) => {
+      state.address = address;
+    }),
+    rebuild: method([z.any()], (state, _step, { city }) => {
+      state.address = { city, at: 1 };
+    }),
+  },
+});
+
+function callCustomer(method: string, argument: unknown, address: State) {
+  const stored = JSON.stringify({ address, earlier: [{ ...address }] });
+  return stepsOf({ actors: [Customer] }).send(JSON.stringify({ method, args: [argument] }), stored);
+}
+
+test.each<[string, unknown, string]>([
+  ["move", { city: "Ulm" }, '"address":{"city":"Ulm"}'],
+  ["stamp", { city: "Ulm" }, '"address":{"city":"Ulm","at":1}'],
+  ["setAll", [{ city: "Ulm" }], '"earlier":[{"city":"Ulm"}]'],
+  ["setAny", { city: "Ulm" }, '"address":{"city":"Ulm"}'],
+])("an optional field that the argument of %s omits is no loss", async (method, argument, part) => {
+  expect((await callCustomer(method, argument, { city: "Bonn", floor: 2 })).state).toContain(part);
+});
+
+test.each<[string, unknown]>([
+  ["move", { city: "Ulm" }],
+  ["stamp", { city: "Ulm" }],
+  ["setAll", [{ city: "Ulm" }]],
+  ["rebuild", { city: "Ulm" }],
+])("a field that the schema of %s does not declare is a loss", async (method, argument) => {
+  const step = callCustomer(method, argument, { city: "Bonn", doorCode: "12" });
+  await expectFailure(step, /would lose the field ".*doorCode"/);
+});
+
+test.each<[string, (index: number) => State, (point: State) => State]>([
+  ["differ", (x) => ({ x }), ({ x }) => ({ x: x + 0.5 })],
+  ["are alike", (x) => ({ x, s: "a" }), ({ x }) => ({ x: -x - 1, s: "a" })],
+])("the check of many copies that %s takes time in proportion to their number", (_, make, copy) => {
+  const state = { points: Array.from({ length: 30_000 }, (_, index) => make(index)) };
+  const objects = new ReplacedObjects(state, undefined);
+  state.points = [...state.points.map(copy), { other: 1 }];
+  const start = process.cpuUsage();
+  expect(objects.findLosses(new Set())).toEqual([]);
+  // A comparison of all pairs takes about a minute.
+  expect(process.cpuUsage(start).user).toBeLessThan(10e6);
+});
+
+test("a clone finds its original among many lines with the same texts", async () => {
+  const lines = Array.from({ length: 200 }, (_, n) => ({
+    sku: "tea",
+    n,
+    ...(n < 99 && { off: 1 }),
+  }));
+  const reverse = (order: State) => (order.lines = structuredClone(order.lines).reverse());
+  expect((await afterStep({ lines: [] }, { lines }, reverse)).lines).toEqual(lines.reverse());
 });

@@ -17,6 +17,8 @@ const PRESENT: StoredKey = {
 const FAILING = { at: 3_000, attempts: 2, error: "broken" };
 const PAUSED: StoredKey = { ...PRESENT, alarm: row(FAILING) };
 const OVERDUE: StoredKey = { ...PRESENT, alarm: row({ at: 900 }) };
+const deepState = (levels: number) => `${'{"a":'.repeat(levels)}1${"}".repeat(levels)}`;
+const DEEP: StoredKey = { ...ABSENT, state: row(deepState(101)) };
 const stateOf = (bytes: number) => `{"a":"${"é".repeat((bytes - 8) / 2)}"}`;
 
 test.each<[string, StoredKey, Outcome, KeyChange | null]>([
@@ -32,12 +34,14 @@ test.each<[string, StoredKey, Outcome, KeyChange | null]>([
   ["a due time for a failing alarm", PAUSED, { alarmInMs: 0 }, null],
   ["a later time for a failing alarm", PAUSED, { alarmAtMs: 2_000 }, { alarm: { at: 2_000 } }],
   ["the largest state", ABSENT, { state: stateOf(65_536) }, { state: stateOf(65_536) }],
+  ["a state that was too deep already", DEEP, { state: deepState(102) }, { state: deepState(102) }],
 ])("an outcome with %s changes only the rows that differ", (_, stored, outcome, change) => {
   expect(keyChangeOf("k", stored, outcome, NOW)).toEqual(change);
 });
 
 test.each<[string, Outcome]>([
   ["65538 bytes", { state: stateOf(65_538) }],
+  ["the limit is 100 levels", { state: deepState(101) }],
   ["no JSON object", { state: "" }],
   ["no JSON object", { state: "null" }],
   ["no JSON object", { state: '{"a":"\ud800"}' }],

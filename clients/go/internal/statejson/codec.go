@@ -87,7 +87,11 @@ func explicitFields(initial reflect.Value, encoded *node) (explicit []field) {
 func (c *Codec[T]) Initial() string { return c.initial }
 
 // Encode returns a state's JSON, which is an object. It fails if decoding that JSON would not restore the state.
-func (c *Codec[T]) Encode(state *T) (string, error) {
+func (c *Codec[T]) Encode(state *T) (string, error) { return c.encodeAfter("", state) }
+
+// encodeAfter is Encode for a state that replaces the JSON before. If an older release has stored that with more levels
+// than the limit, its actor must go on, so only the decoder's own limit applies.
+func (c *Codec[T]) encodeAfter(before string, state *T) (string, error) {
 	text, err := c.marshal(state)
 	if c.traits.needsSearch(text, err) {
 		if found := (search{}).find(reflect.ValueOf(state)); found != nil {
@@ -99,7 +103,7 @@ func (c *Codec[T]) Encode(state *T) (string, error) {
 		return "", err
 	case hasVersionField(text):
 		return "", errOwnVersion
-	case isTooDeep(text, 0):
+	case isTooDeep(text, 0) && !(isTooDeep(before, 0) && json.Valid([]byte(text))):
 		return "", ErrTooDeep
 	}
 	return text, c.suspects.check(reflect.ValueOf(state).Elem())

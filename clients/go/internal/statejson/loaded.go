@@ -12,7 +12,13 @@ const absentNestedField = "a stored state lacks a nested field, which does not g
 // maxProbedNames limits the unknown fields for which a step finds out whether the type reads them. Each costs a decoding.
 const maxProbedNames = 100
 
-var errNoObject = errors.New("is no JSON object: " + storedFix)
+// unreadableError returns the error for a stored state that parseObject has refused.
+func unreadableError(text string) error {
+	if isTooDeep(text, 0) {
+		return fmt.Errorf("%w, and %s", ErrTooDeep, storedFix)
+	}
+	return errors.New("is no JSON object: " + storedFix)
+}
 
 // Loaded is a decoded state for one step, with the data from which [Loaded.Change] finds the step's changes.
 type Loaded[T any] struct {
@@ -38,7 +44,7 @@ func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 	}
 	stored := parseObject(text)
 	if stored == nil {
-		return Loaded[T]{}, errNoObject
+		return Loaded[T]{}, unreadableError(text)
 	}
 	known, found := byExactName.bind(stored, reflect.TypeFor[T]())
 	if found != nil {
@@ -120,7 +126,7 @@ func appendAbsent(found []Alteration, stored, loaded, initial *node, names []str
 // Change returns the JSON to store, or "" if the step has not changed State. It fails if decoding that JSON would not
 // restore State, or if a stored value would be lost by accident.
 func (l Loaded[T]) Change() (string, error) {
-	after, err := l.codec.Encode(l.State)
+	after, err := l.codec.encodeAfter(l.before, l.State)
 	if err != nil || after == l.before && !l.varies {
 		return "", err
 	}

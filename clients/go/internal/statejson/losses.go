@@ -85,11 +85,14 @@ func (l *losses) lossIn(stored, before *node, path string) *misfit {
 // if a new object of the same type may be a changed copy of a removed one. Otherwise the step has removed the object on
 // purpose, and its fields go with it. The new state must be bound to its type.
 func (l *losses) findMoved() map[typedText]string {
-	addedTexts, changedTexts, addedMarks := map[typedText]bool{}, map[typedText]bool{}, map[reflect.Type][]marks{}
+	addedTexts, changedTexts, addedMarks := map[typedText]bool{}, map[typedText]bool{}, map[reflect.Type]*markIndex{}
 	var collect func(n *node)
 	collect = func(n *node) {
 		if key := typedTextOf(n.typ, n.text); n.isObject() {
-			addedTexts[key], addedMarks[key.typ] = true, append(addedMarks[key.typ], marksOf(n))
+			if addedTexts[key] = true; addedMarks[key.typ] == nil {
+				addedMarks[key.typ] = newMarkIndex()
+			}
+			addedMarks[key.typ].add(marksOf(n))
 		}
 		for _, part := range slices.Concat(n.members, n.elements) {
 			collect(part)
@@ -108,11 +111,10 @@ func (l *losses) findMoved() map[typedText]string {
 			continue
 		}
 		key, old := typedTextOf(r.stored.typ, r.before.text), marksOf(r.before)
-		resembles := func(other marks) bool { return old.resembles(other, r.common) }
 		switch other, isTaken := moved[key]; {
 		case addedTexts[key] && (!isTaken || other == r.stored.text):
 			moved[key] = r.stored.text
-		case addedTexts[key], changedTexts[key], slices.ContainsFunc(addedMarks[key.typ], resembles):
+		case addedTexts[key], changedTexts[key], addedMarks[key.typ].mayHaveCopyOf(old, r.common):
 			l.noteLost(r.stored, r.before, r.path)
 		default:
 			for _, member := range r.stored.members {

@@ -38,14 +38,35 @@ func marksOf(object *node) (m marks) {
 
 func (m marks) hasOtherID(other marks) bool { return m.id != "" && other.id != "" && m.id != other.id }
 
-// resembles reports whether the objects have the same id, or else share a value that is not among the common ones.
-func (m marks) resembles(other marks, common []string) bool {
-	if m.id != "" && other.id != "" {
-		return m.id == other.id
+// markIndex has the marks of many objects, so a search need not compare each pair.
+type markIndex struct{ ids, values, valuesWithoutID map[string]bool }
+
+func newMarkIndex() *markIndex {
+	return &markIndex{map[string]bool{}, map[string]bool{}, map[string]bool{}}
+}
+
+func (x *markIndex) add(m marks) {
+	x.ids[m.id] = true
+	for _, value := range m.values {
+		x.values[value] = true
+		if m.id == "" {
+			x.valuesWithoutID[value] = true
+		}
 	}
-	return slices.ContainsFunc(m.values, func(mark string) bool {
-		return slices.Contains(other.values, mark) && !slices.Contains(common, mark)
-	})
+}
+
+// mayHaveCopyOf reports whether an object has the same id. Where one of two has no id, a shared value that is not among
+// the common ones counts. x may be nil.
+func (x *markIndex) mayHaveCopyOf(old marks, common []string) bool {
+	if x == nil {
+		return false
+	}
+	values := x.values
+	if old.id != "" {
+		values = x.valuesWithoutID
+	}
+	isShared := func(value string) bool { return values[value] && !slices.Contains(common, value) }
+	return old.id != "" && x.ids[old.id] || slices.ContainsFunc(old.values, isShared)
 }
 
 // commonMarks returns the values that all these objects have, such as one currency. They do not tell one from another.

@@ -173,28 +173,53 @@ func (m *merger) pairChanged(origins []int, stored, before, after []*node, path 
 	}
 	for _, element := range added {
 		alike := byIdentity[element.identity()]
-		if len(before) == len(after) && slices.Contains(alike, element.index) {
+		if _, isInPlace := slices.BinarySearch(alike, element.index); isInPlace && len(before) == len(after) {
 			alike = []int{element.index}
 		}
 		if len(alike) == 1 && !isKept[alike[0]] {
 			origins[element.index], isKept[alike[0]] = alike[0], true
 		}
 	}
-	common := commonMarks(kept)
+	common, others := commonMarks(kept), successorsOf(added, origins)
 	for _, old := range removed {
 		if isKept[old.index] || stored[old.index].text == old.text {
 			continue
 		}
-		mayReplace := func(element unpaired) bool {
-			isInItsPlace := old.gap == element.gap && !old.hasOtherID(element.marks) && (old.isObject() || old.isList())
-			return origins[element.index] < 0 && (isInItsPlace || old.text == element.text)
-		}
-		if slices.ContainsFunc(added, mayReplace) {
+		if others.mayReplace(old) {
 			m.noteLost(stored[old.index], old.node, path)
 		} else {
 			m.noteRemoved(removal{stored[old.index], old.node, path, common})
 		}
 	}
+}
+
+// successors has the added elements of a list that have no origin.
+type successors struct {
+	gaps   map[int]bool
+	places map[place]bool
+	texts  map[string]bool
+}
+
+// place is the gap of an element, and its id or "".
+type place struct {
+	gap int
+	id  string
+}
+
+func successorsOf(added []unpaired, origins []int) successors {
+	s := successors{map[int]bool{}, map[place]bool{}, map[string]bool{}}
+	for _, element := range added {
+		if origins[element.index] < 0 {
+			s.gaps[element.gap], s.places[place{element.gap, element.id}], s.texts[element.text] = true, true, true
+		}
+	}
+	return s
+}
+
+// mayReplace reports whether an element equals old, or has its place and no other id.
+func (s successors) mayReplace(old unpaired) bool {
+	isInItsPlace := old.id == "" && s.gaps[old.gap] || s.places[place{old.gap, old.id}] || s.places[place{old.gap, ""}]
+	return isInItsPlace && (old.isObject() || old.isList()) || s.texts[old.text]
 }
 
 // withOnly returns the JSON of after, with the scalars of merged, and with those of its further members that isKept

@@ -62,9 +62,6 @@ func (v Versions) Migrates(stored string) bool {
 
 // Upgrade returns a stored state as the JSON of the current version.
 func (v Versions) Upgrade(stored string) (string, error) {
-	if isTooDeep(stored, 0) {
-		return "", fmt.Errorf("%w, and %s", ErrTooDeep, storedFix)
-	}
 	text, version := splitVersion(stored)
 	switch current := max(v.Current, 1); {
 	case version == current:
@@ -73,7 +70,7 @@ func (v Versions) Upgrade(stored string) (string, error) {
 		return "", &NewerError{version, current}
 	}
 	if parseObject(text) == nil {
-		return "", errNoObject
+		return "", unreadableError(text)
 	}
 	migrated, err := v.migrate(text, version)
 	if err != nil {

@@ -27,7 +27,7 @@ _MISSING = object()
 _PROBLEMS: dict[Kind, str] = {
     "value": "is read back as another value: let the type's constructor and validators keep what they get",
     "type": "is read back as another class: store a value of exactly the annotated type",
-    "zone": "would keep its offset but lose its time zone: use astimezone(UTC), and call astimezone(zone) before you add days",
+    "zone": "would keep its offset but lose its time zone: use astimezone(UTC), and give the zone its own field",
     "clock zone": "is a time of day that would lose its time zone: keep the zone in its own field",
     "fold": "is a naive time that would lose its fold: use a time in UTC",
     "attribute": "is not stored: declare it as a field, or as a cached_property if it is a cache",

@@ -29,6 +29,8 @@ class FieldGaps:
         by_owner = {id(each.owner): each for each in reversed(self._missing)}
         by_name = {each.name: each for each in self._missing}
         for unknown in self._unknown:
-            if unknown.name not in dropped and (missing := by_owner.get(id(unknown.owner)) or by_name.get(unknown.name)):
+            if unknown.name not in dropped and (
+                missing := by_owner.get(id(unknown.owner)) or by_name.get(unknown.name)
+            ):
                 return missing, unknown
         return None

@@ -12,10 +12,11 @@ from typing import Any, NamedTuple, TypeVar
 from .alterations import has_nanoseconds
 from .converters import EXACT_INTEGERS, SCALARS, MisfitError
 from .json_text import Path
-from .object_marks import Marks
+from .object_marks import MarkIndex, Marks
 from .unknown_fields import Objects, certain_origins, in_order_of, unknown_fields
 
 _Name = TypeVar("_Name")
+_ANY_ID = object()
 _LOSS_FIX = (
     "change its object in place and not a copy, give such objects a field id, add the field to the type, "
     "or to lose it, list its name in dropped_fields"
@@ -72,7 +73,7 @@ class FieldMerger:
             return stored if self._is_finer(stored, after) else after
         if stored == before == after:
             return after
-        is_alike = type(stored) is type(before) is type(after) and not self._are_other_classes(before, after)
+        is_alike = type(stored) is type(before) and self._are_alike(before, after)
         if is_alike and type(after) is list:
             return self._merge_lists(origin, after)
         if is_alike and type(after) is dict:
@@ -86,7 +87,9 @@ class FieldMerger:
             return False
         if type(stored) is int and type(decoded) is float:
             return abs(stored) > EXACT_INTEGERS
-        return stored in self._replaced_members or (type(stored) is type(decoded) is str and _is_finer_time(stored, decoded))
+        return stored in self._replaced_members or (
+            type(stored) is type(decoded) is str and _is_finer_time(stored, decoded)
+        )
 
     def _adopt(self, after: Any) -> Any:
         """Merges a part that has no origin in its own place. It may be or contain an object from another place."""
@@ -130,9 +133,13 @@ class FieldMerger:
         parts = list(_parts_of(origin))
         origins = self._same_objects(dict(enumerate(before)), dict(enumerate(after)))
         taken = set(origins.values())
-        removed = [i for i, item in enumerate(before) if i not in taken and self._identity_of(item) not in self._present]
+        removed = [
+            i for i, item in enumerate(before) if i not in taken and self._identity_of(item) not in self._present
+        ]
         added = [i for i, item in enumerate(after) if i not in origins and self._identity_of(item) not in self._old]
-        equal = certain_origins([parts[i].stored for i in removed], [before[i] for i in removed], [after[i] for i in added])
+        equal = certain_origins(
+            [parts[i].stored for i in removed], [before[i] for i in removed], [after[i] for i in added]
+        )
         origins |= {added[new]: removed[old] for new, old in equal.items()}
         origins |= self._origins_of_copies(parts, after, origins, removed, added)
         return [
@@ -145,46 +152,49 @@ class FieldMerger:
     ) -> dict[int, int]:
         """Pairs new items with the removed items of which they are changed copies, as from `dataclasses.replace`.
 
-        Raises `MisfitError` if a new item has taken the place of one with unknown fields, and may or may not be its copy.
+        Raises `MisfitError` if a new item has taken the place of one with unknown fields, and may be its copy.
         """
         before = [part.before for part in parts]
         old, new = _items_of(before, removed, set(origins.values())), _items_of(after, added, origins.keys())
-        by_identity = defaultdict[object, list[int]](list)
+        by_identity = defaultdict[object, set[int]](set)
         for index, item in old.items():
-            by_identity[item.identity].append(index)
+            by_identity[item.identity].add(index)
         copies: dict[int, int] = {}
         for index, item in list(new.items()):
-            alike = by_identity[item.identity] if item.identity else []
+            alike = by_identity[item.identity] if item.identity else set()
             is_in_place = len(before) == len(after) and index in alike
-            if (is_in_place or len(alike) == 1) and (origin := index if is_in_place else alike[0]) in old:
+            if (is_in_place or len(alike) == 1) and (origin := index if is_in_place else min(alike)) in old:
                 copies[index] = origin
                 del old[origin], new[index]
         stayed = [Marks.of(before[index]).values for index in origins.values()] if old else []
         common: frozenset[object] = frozenset.intersection(*stayed) if stayed else frozenset()
+        # For each place, one new item stands for all with its class and id.
+        successors = defaultdict[tuple[int, object], dict[type, _Item]](dict)
+        for item in new.values():
+            for id_ in (item.marks.id, _ANY_ID):
+                successors[item.gap, id_][self._class_of(item.tree)] = item
         for index, item in old.items():
             self._removed.append((parts[index], common))
-            if self._loss_in(parts[index]) and any(self._may_replace(item, each) for each in new.values()):
+            ids = (_ANY_ID,) if item.marks.id is None else (item.marks.id, None)
+            in_place = [each for id_ in ids for each in successors[item.gap, id_].values()]
+            if any(self._are_alike(item.tree, each.tree) for each in in_place) and self._loss_in(parts[index]):
                 raise self._loss_error(parts[index])
         return copies
 
-    def _may_replace(self, old: "_Item", new: "_Item") -> bool:
-        is_alike = type(old.tree) is type(new.tree) and not self._are_other_classes(old.tree, new.tree)
-        return is_alike and old.gap == new.gap and not old.marks.has_other_id(new.marks)
+    def _are_alike(self, before: object, after: object) -> bool:
+        return type(before) is type(after) and not self._are_other_classes(before, after)
 
     def _check_removed(self) -> None:
         """Raises `MisfitError` if a removed object has unknown fields, and a new one elsewhere may be its copy.
 
         Otherwise the step has removed the object on purpose, and its fields go with it.
         """
-        marks = {kind: list(map(Marks.of, trees)) for kind, trees in self._added.items()}
-        for removed, common in self._removed if marks else ():
+        added = {kind: MarkIndex(map(Marks.of, trees)) for kind, trees in self._added.items()}
+        for removed, common in self._removed if added else ():
             for origin in _differing_parts(removed):
-                if type(origin.before) is not dict or not self._loss_in(origin):
-                    continue
-                old = Marks.of(origin.before)
-                for new in marks.get(self._class_of(origin.before), ()):
-                    if old.id == new.id if old.id and new.id else (old.values & new.values) - common:
-                        raise self._loss_error(origin)
+                alike = added.get(self._class_of(origin.before)) if type(origin.before) is dict else None
+                if alike and alike.may_have_copy_of(Marks.of(origin.before), common) and self._loss_in(origin):
+                    raise self._loss_error(origin)
 
     def _loss_in(self, origin: _Origin) -> Path | None:
         """The path of the first unknown field in a removed part, other than in the objects that the state still has."""
@@ -216,7 +226,9 @@ class FieldMerger:
     def _same_objects(self, before: dict[_Name, Any], after: dict[_Name, Any]) -> dict[_Name, _Name]:
         """For each of the program's objects that is in both encodings, maps its new key or index to its old one."""
         former = {identity: name for name, tree in before.items() if (identity := self._identity_of(tree))}
-        return {name: former[identity] for name, tree in after.items() if (identity := self._identity_of(tree)) in former}
+        return {
+            name: former[identity] for name, tree in after.items() if (identity := self._identity_of(tree)) in former
+        }
 
 
 class _Item(NamedTuple):
@@ -229,7 +241,7 @@ class _Item(NamedTuple):
 
     @property
     def identity(self) -> object:
-        """Equal for an item and its changed copy: the id, or else the place and the texts. None if nothing shows that."""
+        """Equal for an item and its changed copy: the id, or else the place and the texts. None without either."""
         if type(self.tree) is list:
             return (self.gap,)
         if self.marks.id is not None:
@@ -258,7 +270,11 @@ def _parts_of(origin: _Origin) -> Iterator[_Origin]:
 
 def _differing_parts(origin: _Origin) -> Iterator[_Origin]:
     """Yields each dict and list at any depth that differs from its stored form."""
-    if type(origin.before) is type(origin.stored) and type(origin.before) not in SCALARS and origin.stored != origin.before:
+    if (
+        type(origin.before) is type(origin.stored)
+        and type(origin.before) not in SCALARS
+        and origin.stored != origin.before
+    ):
         yield origin
         for part in _parts_of(origin):
             yield from _differing_parts(part)

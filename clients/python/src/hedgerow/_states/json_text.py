@@ -41,15 +41,20 @@ parse_tree = _DECODER.decode
 
 
 def check_depth(text: str, outer_levels: int = 0) -> None:
-    """Raises `MisfitError` for JSON with too many levels. `outer_levels` lie around the values, as in a call."""
+    """Raises `MisfitError` for JSON with too many levels."""
+    if is_too_deep(text, outer_levels):
+        raise MisfitError(TOO_DEEP, fix=DEPTH_FIX)
+
+
+def is_too_deep(text: str, outer_levels: int = 0) -> bool:
+    """Whether JSON has too many levels. `outer_levels` lie around the values, as in a call."""
     limit = MAX_LEVELS + outer_levels
     if len(text) <= limit or text.count("[") + text.count("{") <= limit:
-        return
+        return False
     # A loop over the characters would be slower than the parser, so each of these steps runs in C.
     unescaped = text.encode(errors="replace").replace(b"\\\\", b"").replace(b'\\"', b"")
     brackets = b"".join(unescaped.translate(None, _NO_STRUCTURE).replace(b'""', b"").split(b'"')[::2])
-    if limit + 1 in accumulate(map(_LEVEL_STEPS.__getitem__, brackets)):
-        raise MisfitError(TOO_DEEP, fix=DEPTH_FIX)
+    return limit + 1 in accumulate(map(_LEVEL_STEPS.__getitem__, brackets))
 
 
 def parse_first_tree(text: str) -> tuple[Any, str]:
@@ -60,8 +65,7 @@ def parse_first_tree(text: str) -> tuple[Any, str]:
 
 
 def parse_object(text: str) -> dict[str, Any]:
-    """Raises `MisfitError` unless the text is a JSON object within the limit of levels."""
-    check_depth(text)
+    """Raises `MisfitError` unless the text is a JSON object, and RecursionError if it is too deep to parse."""
     try:
         tree = parse_tree(text)
     except ValueError:
@@ -71,8 +75,12 @@ def parse_object(text: str) -> dict[str, Any]:
     return tree
 
 
-def text_of(tree: object) -> str:
-    """Returns the tree's JSON. Raises `MisfitError` for a value that JSON or UTF-8 cannot hold, or that is too deep."""
+def text_of(tree: object, stored: str | None = None) -> str:
+    """Returns the tree's JSON. Raises `MisfitError` for a value that JSON or UTF-8 cannot hold, or that is too deep.
+
+    `stored` is the state that the tree replaces. If an older release has stored it with more levels, its actor must go
+    on, so the limit does not apply.
+    """
     try:
         text = dump_tree(tree)
         if not text.isascii():
@@ -80,7 +88,8 @@ def text_of(tree: object) -> str:
     except ValueError:
         _check_scalars(tree)
         raise MisfitError("has an integer with too many digits") from None
-    check_depth(text)
+    if is_too_deep(text) and not is_too_deep(stored or ""):
+        raise MisfitError(TOO_DEEP, fix=DEPTH_FIX)
     return text
 
 

@@ -8,7 +8,14 @@ from operator import getitem
 from typing import Any
 
 from .abstract_containers import AbstractContainers
-from .alterations import Alteration, has_nanoseconds, ignores_unknown_fields, lost_nanoseconds, twin_of, unknown_field_alterations
+from .alterations import (
+    Alteration,
+    has_nanoseconds,
+    ignores_unknown_fields,
+    lost_nanoseconds,
+    twin_of,
+    unknown_field_alterations,
+)
 from .converters import Decoding, Encoding, MisfitError, is_text_of_float
 from .differences import Difference, differences
 from .field_gaps import FieldGaps

@@ -3,6 +3,7 @@
 The clients for Go and TypeScript have the same rules, which src/portable/DESIGN.md explains.
 """
 
+from collections.abc import Iterable
 from typing import Any, NamedTuple, Self
 
 from .converters import SCALARS
@@ -31,3 +32,19 @@ class Marks(NamedTuple):
 
     def has_other_id(self, other: Self) -> bool:
         return self.id is not None and other.id is not None and self.id != other.id
+
+
+class MarkIndex:
+    """The marks of many objects, so that a search need not compare each pair."""
+
+    def __init__(self, objects: Iterable[Marks]) -> None:
+        all_marks = list(objects)
+        self._ids = {marks.id for marks in all_marks}
+        self._values = {value for marks in all_marks for value in marks.values}
+        self._values_without_id = {value for marks in all_marks if marks.id is None for value in marks.values}
+
+    def may_have_copy_of(self, old: Marks, common: frozenset[object]) -> bool:
+        """Whether an object has the same id. Where one of two has no id, a shared value outside `common` counts."""
+        if old.id is None:
+            return not self._values.isdisjoint(old.values - common)
+        return old.id in self._ids or not self._values_without_id.isdisjoint(old.values - common)

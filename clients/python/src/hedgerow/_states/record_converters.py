@@ -54,7 +54,9 @@ class FieldsConverter(RecordConverter):
         missing = [name for name in self.fields if name not in tree]
         if unknown:
             are_ignored = ignores_unknown_fields(self.kind)
-            decoding.alterations += unknown_field_alterations(self.name, tree, unknown, missing, are_ignored=are_ignored)
+            decoding.alterations += unknown_field_alterations(
+                self.name, tree, unknown, missing, are_ignored=are_ignored
+            )
         if decoding.gaps is not None:
             decoding.gaps.add(tree, unknown, missing if self.writes_all_fields else ())
 

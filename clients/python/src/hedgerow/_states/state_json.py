@@ -100,7 +100,7 @@ class StateJson:
         """Returns the JSON to store for a state. Raises ValueError if it does not fit its type, or is too large."""
         try:
             tree = self._encode(value, Encoding())
-            return _checked_size(key, tree, self._text_to_store(tree))
+            return _checked_size(key, tree, self._text_to_store(tree, None))
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
 
@@ -114,20 +114,20 @@ class StateJson:
             after = self._encode(loaded.value, encoding := Encoding())
             if encoding.has_nan:
                 check_no_new_nan(loaded.value, after, self._converter.decode(loaded.before, Decoding()), loaded.before)
-            text = self._text_to_store(after)
+            text = self._text_to_store(after, loaded.text)
             for difference in differences_after(self._converter, loaded.value, after, encoding):
                 difference.check_is_no_loss()
                 warnings.warn_of_difference(f"the state of {key!r}", difference)
             if text == loaded.text:
                 return None
             # Compare the texts too, since `==` ignores the order of a dict, and finds True equal to 1.
-            is_unchanged = after == loaded.before and text == self._text_to_store(loaded.before)
+            is_unchanged = after == loaded.before and text == self._text_to_store(loaded.before, loaded.text)
             if is_unchanged and not (self._has_varying_default(loaded) or self._has_varying_migration(key, loaded)):
                 return None
             if loaded.before is not loaded.stored and restore_integers(loaded.stored, loaded.before, after):
-                text = self._text_to_store(after)
+                text = self._text_to_store(after, loaded.text)
             if loaded.objects and (merged := self._with_unknown_fields(loaded, after)) is not after:
-                after, text = merged, self._text_to_store(merged)
+                after, text = merged, self._text_to_store(merged, loaded.text)
         except (MisfitError, RecursionError) as error:
             raise _new_state_error(key, error) from None
         return _checked_size(key, after, text)
@@ -190,9 +190,9 @@ class StateJson:
         names = paths.keys() - self._dropped
         probed = list(islice(names, _MAX_PROBED_NAMES))
         names -= {name for name in probed if not self._loads_as(with_only([name], merged, after), after)}
-        merged = with_only(names, merged, after)
-        if self._loads_as(merged, after):
-            return merged
+        unread: dict[str, Any] = with_only(names, merged, after)
+        if self._loads_as(unread, after):
+            return unread
         fix = "remove it with migrate, or list its name in dropped_fields"
         raise MisfitError(
             "would undo the step if it were kept", *(paths[min(names, key=str)] if names else ()), fix=fix
@@ -223,8 +223,8 @@ class StateJson:
         check_no_version_field(tree)
         return tree
 
-    def _text_to_store(self, tree: dict[str, Any]) -> str:
-        return text_of(self.versions.with_version(tree))
+    def _text_to_store(self, tree: dict[str, Any], stored: str | None) -> str:
+        return text_of(self.versions.with_version(tree), stored)
 
 
 def _checked_names(names: Iterable[str]) -> frozenset[str]:

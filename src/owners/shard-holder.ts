@@ -171,7 +171,7 @@ export class ShardHolder {
     if (endpoint !== null) this.#checkNow();
   }
 
-  /** Records in the session that attached processes get this node's shards. Call it before `participate`. */
+  /** Records in the session that attached processes get this node's shards or steps. Call it before `participate`. */
   markAsGranter(): void {
     this.#self = { ...this.#self, grants: true };
   }
@@ -357,10 +357,7 @@ export class ShardHolder {
       });
     this.#announcements.onRead(others, sentAt);
     const { self, isPassive = () => false } = this.options;
-    this.#followsGranter = others.some(
-      ({ address, grants, hasWorker }) =>
-        address === self.address && (grants || hasWorker !== undefined),
-    );
+    this.#followsGranter = others.some(({ address, grants }) => grants && address === self.address);
     const voters = isPassive(self.address)
       ? []
       : others.filter(({ address }) => !isPassive(address));

@@ -5,6 +5,7 @@ import type { KeyStep } from "../../../src/api/key-states.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
+import { ShardHolder } from "../../../src/owners/shard-holder.ts";
 import { StepLeaseServer } from "../../../src/workers/step-leases.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import * as broken from "../workers/broken-rules.ts";
@@ -194,6 +195,28 @@ test.each([
     expect(minSignalLeadMs(fault, linkFault)).toBeLessThan(0);
   },
 );
+
+/** A new node asks the restarted owner for the shard, while the killed process's session lasts. */
+function signalLeadAfterRestartMs(): number {
+  return signalLeadMs((story) => {
+    const { cluster, owner, sender, key } = story;
+    WORKER_LINK_FAULTS["the worker is cut off"](story);
+    cluster.crash(owner);
+    cluster.restart(owner);
+    for (const host of [8, 9, 10]) cluster.add(`10.0.0.${host}:8080`);
+    const hasMoved = () => sender.core.owners.ownerOf(key)?.address !== owner.address;
+    story.until("the placement moves the key", 5_000, hasMoved);
+  }, 20_000);
+}
+
+test("if a killed owner restarts at once and its key moves to a new node, a cut-off worker's step gets its signal first", () => {
+  expect(signalLeadAfterRestartMs()).toBeGreaterThan(0);
+});
+
+test("control: without the session's mark, the restarted owner releases the shard before the signal", () => {
+  using _ = spyOn(ShardHolder.prototype, "markAsGranter").mockImplementation(() => {});
+  expect(signalLeadAfterRestartMs()).toBeLessThan(0);
+});
 
 /** Milliseconds until a key has moved whose handler ignores its signal. */
 function moveBesideHandlerMs(): number {

@@ -51,11 +51,11 @@ type AnyKeyState interface {
 //     Europe/Berlin, of which JSON keeps only the offset, a pointer to nil, and two keys of a map with the same JSON.
 //   - A field with the tag `json:"-"` is not stored, and is zero when a step begins.
 type KeyState[T any] struct {
-	// The state with which a key begins if it has no stored state. If T is a struct, a top-level field that a stored
-	// state lacks also gets its value from here. So a field that is set here is always stored, even with "omitempty",
-	// or its zero value would turn into the initial value. Create the maps that a handler writes to, since a write to a
-	// nil map panics. Give only constants: an id or time made here is shared by all keys, and differs between
-	// processes.
+	// The state with which a key begins if it has no stored state. If T is a struct, a field that a stored state
+	// lacks also gets its value from here, unless it is nested and has "omitempty" or "omitzero". So a top-level field
+	// that is set here is always stored, or its zero value would turn into the initial value. Create the maps that a
+	// handler writes to, since a write to a nil map panics. Give only constants: an id or time made here is shared by
+	// all keys, and differs between processes.
 	Initial T
 	// Handles a message of [Client.SendToOwner], and returns the reply. Return [Reject] to refuse the message. The context is
 	// that of a [Handler]. Required.

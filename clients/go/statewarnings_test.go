@@ -136,18 +136,28 @@ func TestStoredValueThatTheTypeMisreadsFailsTheStepUnlessItOnlyLacksPrecision(t 
 	expect(t, logOfTwoSteps(t, stepping(func(*state) {}), `{"Weight":0.1,"Names":null}`).count("\n"), 0)
 }
 
-func TestAbsentNestedFieldWithAnInitialValueGetsOneWarning(t *testing.T) {
+func TestAbsentNestedFieldGetsItsInitialValue(t *testing.T) {
+	type price struct{ Cents int }
 	type limits struct {
 		PerDay, Used int
 		Burst        int `json:",omitempty"`
 		ByUser       map[string]int
+		Price        *price
 	}
 	type state struct{ Limits limits }
-	handlers := stepping(func(*state) {})
-	handlers.Initial.Limits = limits{PerDay: 100, Burst: 5, ByUser: map[string]int{"ann": 1}}
-	logged := logOfTwoSteps(t, handlers, `{"Limits":{"ByUser":{}}}`)
-	expect(t, []int{logged.count("\n"), logged.count("lacks a nested field"), logged.count("field=Limits.PerDay")}, "[1 1 1]")
-	expect(t, logOfTwoSteps(t, handlers, `{}`).count("\n"), 0)
+	initial := limits{PerDay: 100, Burst: 5, ByUser: map[string]int{"ann": 1}, Price: &price{Cents: 900}}
+	using := stepping(func(s *state) { s.Limits.Used += s.Limits.PerDay + s.Limits.Burst + s.Limits.Price.Cents })
+	using.Initial.Limits = initial
+	const old = `{"Limits":{"Used":1,"ByUser":{},"Price":{}}}`
+	var after state
+	expect(t, json.Unmarshal([]byte(storedAfter(t, using, old)), &after), nil)
+	// An omitted zero and a deleted entry of a map must not turn into their initial values.
+	expect(t, []int{after.Limits.Used, len(after.Limits.ByUser)}, "[1001 0]")
+	expect(t, logOfTwoSteps(t, using, old).count("\n"), 0)
+
+	clearing := stepping(func(s *state) { s.Limits.PerDay = 0 })
+	clearing.Initial.Limits = initial
+	expectPart(t, storedAfter(t, clearing, old), `"PerDay":0`)
 }
 
 func TestWarningsOfOnePrefixAreBounded(t *testing.T) {

@@ -7,8 +7,6 @@ import (
 	"slices"
 )
 
-const absentNestedField = "a stored state lacks a nested field, which does not get its value from Initial: declare Version and Migrate"
-
 // maxProbedNames limits the unknown fields for which a step finds out whether the type reads them. Each costs a decoding.
 const maxProbedNames = 100
 
@@ -50,6 +48,7 @@ func (c *Codec[T]) Load(text string) (Loaded[T], error) {
 	if found != nil {
 		return Loaded[T]{}, found
 	}
+	known = withNestedDefaults(parse(known), parse(c.initial), reflect.TypeFor[T]())
 	for _, initial := range c.defaults {
 		if stored.member(initial.name) == nil {
 			known = withMember(known, initial.withText(initial.text))
@@ -84,8 +83,7 @@ func (l Loaded[T]) Undeclared() []string {
 }
 
 // Misreadings returns the stored values that decoding has changed, such as a null that became 0. They stay stored as
-// they are until a step changes them. It also returns the nested fields that the stored state lacks, and that were
-// loaded as zero although the initial state has another value for them.
+// they are until a step changes them.
 //
 // unfit is not nil if a step must not run with one of these values, such as the 0 for a null.
 func (l Loaded[T]) Misreadings() (found []Alteration, unfit error) {
@@ -95,32 +93,10 @@ func (l Loaded[T]) Misreadings() (found []Alteration, unfit error) {
 	received := reception{role: storedState}
 	// For a stored state, check only notes alterations, and always returns nil.
 	received.check(l.stored, make([]string, 0, 8))
-	found, loaded := received.alterations, parse(l.before)
-	for _, initial := range l.codec.defaults {
-		found = appendAbsent(found, l.stored.member(initial.name), loaded.member(initial.name), initial, []string{initial.name})
-	}
 	if received.unfit != nil {
-		return found, received.unfit
+		return received.alterations, received.unfit
 	}
-	return found, nil
-}
-
-// appendAbsent adds a warning for each nested field that the stored state lacks, and that was loaded with another value
-// than its initial one. stored, loaded and initial are the values at the path names in the stored JSON, in the encoding
-// of the loaded state, and in the initial state. stored and loaded may be nil.
-func appendAbsent(found []Alteration, stored, loaded, initial *node, names []string) []Alteration {
-	if !stored.isObject() {
-		return found
-	}
-	for _, field := range initial.members {
-		path, value := append(names, field.name), loaded.member(field.name)
-		if own := stored.member(field.name); own != nil {
-			found = appendAbsent(found, own, value, field, path)
-		} else if value != nil && value.text != field.text { // value is nil for a map's entry, or a field that JSON omits
-			found = appendOnce(found, path, absentNestedField)
-		}
-	}
-	return found
+	return received.alterations, nil
 }
 
 // Change returns the JSON to store, or "" if the step has not changed State. It fails if decoding that JSON would not

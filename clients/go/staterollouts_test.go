@@ -4,9 +4,11 @@ package hedgerow_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hedgerow"
 	"hedgerow/hedgerowtest"
@@ -161,4 +163,23 @@ func TestStateThatAnOlderReleaseHasStoredWithMoreLevelsOpensAndChanges(t *testin
 	stored := `{"A":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `,"Steps":0}`
 	expect(t, storedAfter(t, stepping(func(*state) {}), stored), stored)
 	expect(t, storedAfter(t, stepping(func(s *state) { s.Steps++ }), stored), strings.Replace(stored, "0", "1", 1))
+}
+
+func TestTimeOfReplacingAllLinesGrowsWithTheirNumber(t *testing.T) {
+	type line struct{ ID int }
+	type order struct{ Lines []line }
+	lines := make([]string, 60_000)
+	for i := range lines {
+		lines[i] = fmt.Sprintf(`{"ID":%d,"Discount":1}`, i+1)
+	}
+	renumber := stepping(func(o *order) {
+		for i := range o.Lines {
+			o.Lines[i].ID *= -1
+		}
+	})
+	start := time.Now()
+	expectPart(t, storedAfter(t, renumber, `{"Lines":[`+strings.Join(lines, ",")+`]}`), "shorten its largest field")
+	if took := time.Since(start); took > 30*time.Second {
+		t.Errorf("the step took %v, as a comparison of all pairs does", took)
+	}
 }

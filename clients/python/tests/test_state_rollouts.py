@@ -97,6 +97,22 @@ def test_a_copy_with_an_id_keeps_its_unknown_field_and_another_id_gets_none() ->
     assert after_step(kind, stored, replacing(0, id=2)) == {"lines": [{"id": 2, "status": "open"}]}
 
 
+def test_a_line_under_an_alias_keeps_its_unknown_field_when_it_changes_in_place_or_moves() -> None:
+    class Item(pydantic.BaseModel):
+        status: str
+
+    class Cart(pydantic.BaseModel):
+        open_items: list[Item] = pydantic.Field(default=[], alias="openItems")
+        paid_items: list[Item] = pydantic.Field(default=[], alias="paidItems")
+
+    def pay(cart: Cart) -> None:
+        cart.paid_items.append(cart.open_items.pop())
+        cart.paid_items[0].status = "paid"
+
+    stored = {"openItems": [{"status": "open", "discount": 10}], "paidItems": []}
+    assert after_step(Cart, stored, pay) == {"openItems": [], "paidItems": [{"status": "paid", "discount": 10}]}
+
+
 class Plan(Enum):
     UNKNOWN = "unknown"
 

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
-from .converters import SCALARS
+from .converters import SCALARS, is_model
 from .json_text import Path
 
 Objects = dict[int, object]
@@ -18,12 +18,9 @@ Objects = dict[int, object]
 
 
 def objects_of(value: Any, tree: Any) -> Iterator[tuple[int, object]]:
-    """Yields the `id` of each dict and list in `tree`, with the part of `value` from which it was encoded.
-
-    It skips the fields of a pydantic model that have an alias, since it looks attributes up by their JSON names.
-    """
+    """Yields the `id` of each dict and list in `tree`, with the part of `value` from which it was encoded."""
     if type(tree) is dict and value is not None:
-        parts = value.values() if isinstance(value, Mapping) else [getattr(value, name, None) for name in tree]
+        parts = value.values() if isinstance(value, Mapping) else _attributes_of(value, tree)
         trees = list(tree.values())
     elif type(tree) is list and isinstance(value, list | tuple):
         parts, trees = list(value), tree
@@ -33,6 +30,13 @@ def objects_of(value: Any, tree: Any) -> Iterator[tuple[int, object]]:
     for part, part_tree in zip(parts, trees, strict=False):
         if type(part_tree) not in SCALARS:
             yield from objects_of(part, part_tree)
+
+
+def _attributes_of(record: Any, names: Collection[str]) -> list[object]:
+    """Looks attributes up by their JSON names, which in pydantic may be aliases."""
+    fields = type(record).model_fields if is_model(type(record)) else getattr(record, "__pydantic_fields__", {})
+    by_alias = {field.serialization_alias: name for name, field in fields.items()}
+    return [getattr(record, by_alias.get(name, name), None) for name in names]
 
 
 def restore_integers(stored: Any, before: Any, after: Any) -> bool:

@@ -271,7 +271,8 @@ def lines_in(run: Callable[[], object]) -> int:
 @pytest.mark.parametrize("name", ["id", "sku"])
 def test_the_work_of_replacing_all_lines_grows_with_their_number(target: str, name: str) -> None:
     line = make_dataclass("Line", [(name, str)])
-    lists = [(each, list[line], field(default_factory=list)) for each in ("lines", "shipped")]  # type: ignore[valid-type]
+    lines: Any = list[line]  # type: ignore[valid-type]
+    lists: list[Any] = [(each, lines, field(default_factory=list)) for each in ("lines", "shipped")]
     kind = make_dataclass("Order", lists)
 
     def work_for(size: int) -> int:

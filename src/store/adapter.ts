@@ -57,6 +57,8 @@ export interface Adapter {
   reported?(url: string): string;
   /** The URL with which `doctor` connects, given the one that a node has reported. Default: the same. */
   fromReport?(reported: string): string;
+  /** Whether `open` would create the database. Default: false. */
+  isMissing?(url: string): boolean;
   open(url: string, options: OpenOptions): Promise<Store>;
   /** null: nodes create the tables. */
   readonly schema: Schema | null;

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Adapter } from "../adapter.ts";
 
@@ -13,6 +14,7 @@ export const sqlite: Adapter = {
   problem: () => null,
   shown: (url) => url,
   absolute: (url) => `${SCHEME}${resolve(pathOf(url))}`,
+  isMissing: (url) => !existsSync(pathOf(url)),
   open: async (url, options) =>
     (await import("./open.ts")).openSqlite({ ...options, path: pathOf(url) }),
   schema: null,

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { connect } from "../../../../src/client/node.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { ALARM_ROWS } from "../../../../src/states/stored-alarm.ts";
-import { atEnd } from "../../../kit/at-end.ts";
+import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { INBOX, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -153,5 +153,11 @@ describeWithPostgres("the hold after a restore", () => {
     const { url } = await inboxDatabase();
     const { code, stderr } = await cli(["restore", "hold", "--store", url]);
     expect([code, stderr]).toEqual([1, expect.stringContaining("no cluster has run on")]);
+  });
+
+  test("the command creates no SQLite file", async () => {
+    const file = `${await temporaryFolder()}/hedgerow.db`;
+    const { code } = await cli(["restore", "release", "--store", `sqlite:${file}`]);
+    expect([code, await Bun.file(file).exists()]).toEqual([1, false]);
   });
 });

@@ -82,6 +82,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "router/http2/older-peer-stream.ts": "decodes fields that another node's router has encoded",
   "router/key-source.ts": "flags.test.ts",
   "router/request-keys.ts": "http1.test.ts",
+  "testing/start-node.ts": "matches a flag of the user's test with one pattern",
   "testing/find-command.ts": "reads package.json files of the user, and skips an invalid one",
   "tls/authority.ts": "rows-node.test.ts",
   "peers/older-releases/batch-wire.ts": "peer-wire.test.ts",
@@ -110,6 +111,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "runtime/runtime.ts": "parses characters of a new id",
   "runtime/sandbox.ts": SYSTEM,
   "runtime/secret-file.ts": "files.test.ts",
+  "runtime/secrets.ts": "only replaces parts of an error's text, which cannot fail",
   "runtime/signals.ts": SYSTEM,
   "runtime/system-file.ts": SYSTEM,
   "runtime/system.ts": SYSTEM,
@@ -132,6 +134,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "store/postgres/connection/follow-user.ts":
     "compares the user of a login that is already decoded",
   "store/postgres/connection/login-source.ts": "takes a file's text as the password",
+  "store/postgres/connection/read-file.ts": "returns a file's text to the parsers of this folder",
   "store/postgres/connection/url": "flags.test.ts",
   "store/postgres/connection/parameters.ts": "flags.test.ts",
   "store/postgres/connection/tls-settings.ts":

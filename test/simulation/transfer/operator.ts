@@ -94,7 +94,7 @@ export class Operator {
       });
     const client = {
       status: async () => ({ logTime: timestampOf(databaseMachine.wallMicros()) }),
-      listQueuedCalls: async () => ({ calls: [] }),
+      listQueuedCalls: async () => ({ calls: [], next: "" }),
       statePrefixes: () => call(async (log) => ({ prefixes: log.statePrefixes.all() })),
       get: ({ key }: wire.GetRequest) =>
         call(async (log) => ({ entries: (await log.get(key)).map(entryToWire) })),

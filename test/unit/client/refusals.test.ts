@@ -44,7 +44,6 @@ const conditional = (version: string): [string, Call][] => [
 
 const CONDITIONS: [string, string, ErrorCode][] = [
   ["that its key is absent", "", "outcome_unknown"],
-  ["of any noAppend put", "-", "outcome_unknown"],
   ["of a replaced version", "old", "conflict"],
 ];
 
@@ -54,6 +53,10 @@ for (const [what, version, code] of CONDITIONS) {
     await expectCode(call(createClient({ addresses: cluster.follower.url })), "conflict");
   });
 }
+
+test.each(conditional("-"))("a %s with the id of a noAppend put is refused", async (_, call) => {
+  await expectCode(call(createClient({ addresses: cluster.follower.url })), "invalid_argument");
+});
 
 test("a put's id is used, and may be erased: outcome_unknown", async () => {
   await expectCode(lossyClient().put({ key: "k", value: "v", id: "old" }), "outcome_unknown");

@@ -48,6 +48,7 @@ describe("requests as curl sends them", () => {
         goLeader: "",
         logFormat: 0,
         handlerGaps: [],
+        restoreHold: false,
         token: "1735787045123456",
         members: [
           { address: self, name: self, state: "participant", incarnation, release: "0.2.0" },
@@ -81,6 +82,7 @@ describe("requests as curl sends them", () => {
       token: "",
       logFormat: 0,
       handlerGaps: [],
+      restoreHold: false,
     });
     expect((await appKit().call("Get", { key: "nobody" })).body).toEqual({ entries: [] });
   });

@@ -11,7 +11,7 @@ import { type DroppedField, DroppedFieldFinder, type Validate } from "./dropped-
 import { type JsonFields, type Path, quotePath, valueAt } from "./faithful-json.ts";
 import { type FieldWarnings, NIL_FIX } from "./field-warnings.ts";
 import { omittedFieldsOf } from "./omitted-fields.ts";
-import type { Loss } from "./replaced-objects.ts";
+import type { LostFields } from "./replaced-objects.ts";
 
 /** The reserved codes of rejections, which a caller's handle turns into errors. */
 export const INVALID_CALL = "hedgerow.invalid_call";
@@ -131,7 +131,7 @@ export class ArgumentChecker {
   }
 
   /** The names of the lost fields that the caller could have sent, and has omitted. */
-  async findOmitted(args: readonly unknown[], loss: Loss): Promise<string[]> {
+  async findOmitted(args: readonly unknown[], loss: LostFields): Promise<string[]> {
     const found = this.#types.map(({ validate }, index) =>
       omittedFieldsOf(validate, args[index], loss),
     );

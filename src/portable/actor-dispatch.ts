@@ -13,7 +13,7 @@ import type { StateMessageHandler } from "./checked-key-state.ts";
 import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "./faithful-json.ts";
 import type { FieldWarnings } from "./field-warnings.ts";
 import { CALL_LEVELS, isTooDeep, TOO_DEEP } from "./json-depth.ts";
-import type { Loss } from "./replaced-objects.ts";
+import type { LostFields } from "./replaced-objects.ts";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
@@ -43,7 +43,7 @@ export function dispatcherOf(methods: ActorMethods<object>): StateMessageHandler
 export function findOmitted(
   methods: ActorMethods<object>,
   call: Uint8Array,
-  loss: Loss,
+  loss: LostFields,
 ): Promise<string[]> {
   const { method, args } = decodeCall(call);
   return new ArgumentChecker(method, methods[method]?.parameters ?? []).findOmitted(args, loss);

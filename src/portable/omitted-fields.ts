@@ -3,7 +3,7 @@
 import { isObject } from "../runtime/value-kinds.ts";
 import { tryValidate, type Validate } from "./dropped-fields.ts";
 import { isContainer, type JsonFields, type Path, valueAt } from "./faithful-json.ts";
-import type { Loss } from "./replaced-objects.ts";
+import type { LostFields } from "./replaced-objects.ts";
 
 /** Maximum objects of one argument into which the lost fields are put. Each costs a run of the schema. */
 const MAX_SOURCES = 8;
@@ -14,7 +14,7 @@ const UNDECLARED = "hedgerow.undeclared";
 export async function omittedFieldsOf(
   validate: Validate,
   argument: unknown,
-  { fields, replacement }: Loss,
+  { fields, replacement }: LostFields,
 ): Promise<string[]> {
   const names = Object.keys(replacement);
   let sources = 0;

@@ -21,7 +21,7 @@ interface Place {
 }
 
 /** The fields of a replaced object that its replacement lacks. */
-export interface Loss {
+export interface LostFields {
   /** The place of the replaced object. */
   readonly path: Path;
   readonly fields: JsonFields;
@@ -48,7 +48,7 @@ export class ReplacedObjects {
    * Returns the fields that the step's replacements lack, except those with a name in `dropped`. An object that the
    * step has only moved or removed does not count. Call it after the step, once the state is known to be valid JSON.
    */
-  findLosses(dropped: ReadonlySet<string>): Loss[] {
+  findLosses(dropped: ReadonlySet<string>): LostFields[] {
     const replaced = this.#before.filter((place) => currentValueAt(place) !== place.value);
     if (replaced.length === 0) return [];
     const old = new Set(this.#before.map(({ value }) => value));
@@ -68,7 +68,7 @@ export class ReplacedObjects {
 
 /** Compares the objects that a step has taken out of its state with those that it has put in. */
 class Comparison {
-  readonly losses: Loss[] = [];
+  readonly losses: LostFields[] = [];
 
   constructor(
     private readonly old: ReadonlySet<object>,

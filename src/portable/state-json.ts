@@ -16,7 +16,7 @@ import type { FieldWarnings } from "./field-warnings.ts";
 import { isDeepAlready, MAX_LEVELS } from "./json-depth.ts";
 import { NestedKinds } from "./nested-kinds.ts";
 import { type Rename, RenamedFields } from "./renamed-fields.ts";
-import { type Loss, ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
+import { type LostFields, ReplacedObjects, type Shape, shapeOf } from "./replaced-objects.ts";
 import {
   newerStateError,
   type StateReader,
@@ -152,15 +152,15 @@ export class StateJson {
   }
 
   /** The fields that the step would lose by replacing one of these objects. */
-  findLosses(objects: ReplacedObjects): Loss[] {
+  findLosses(objects: ReplacedObjects): LostFields[] {
     return objects.findLosses(this.#dropped);
   }
 
   /** Rejects with `handler_failed` for a lost field that the step's code may not know, since its caller has not omitted it. */
   async checkLosses(
     key: string,
-    losses: readonly Loss[],
-    findOmitted: (loss: Loss) => Promise<string[]> | undefined,
+    losses: readonly LostFields[],
+    findOmitted: (loss: LostFields) => Promise<string[]> | undefined,
   ): Promise<void> {
     const omitted = new Set<string>();
     let probes = 0;

@@ -160,6 +160,20 @@ func TestAbsentNestedFieldGetsItsInitialValue(t *testing.T) {
 	expectPart(t, storedAfter(t, clearing, old), `"PerDay":0`)
 }
 
+func TestAbsentFieldOfAMapEntryGetsItsValueFromTheInitialEntry(t *testing.T) {
+	type plan struct{ Seats, Cents int }
+	type state struct {
+		Plans    map[string]plan
+		ByRegion map[int]map[string]*plan
+		Seen     string
+	}
+	using := stepping(func(s *state) { s.Seen = fmt.Sprint(s.Plans, *s.ByRegion[1]["pro"]) })
+	using.Initial.Plans = map[string]plan{"pro": {Seats: 5, Cents: 900}, "deleted": {Cents: 1}}
+	using.Initial.ByRegion = map[int]map[string]*plan{1: {"pro": {Cents: 700}}}
+	const old = `{"Plans":{"pro":{"Seats":2},"own":{"Seats":3}},"ByRegion":{"1":{"pro":{"Seats":4}}}}`
+	expectPart(t, storedAfter(t, using, old), `"Seen":"map[own:{3 0} pro:{2 900}] {4 700}"`)
+}
+
 func TestWarningsOfOnePrefixAreBounded(t *testing.T) {
 	fields := map[string]int{}
 	for i := range 300 {

@@ -3,21 +3,17 @@ package statejson
 import "reflect"
 
 // withNestedDefaults returns the JSON of a stored value of the type t, in which the nested structs have the fields that
-// they lack from the initial value. A field that JSON may omit stays absent, since a step may have set it to zero. So
-// does an entry of a map, which a step may have deleted.
+// they lack from the initial value. A struct in a map gets them from the initial entry with the same key. A field that
+// JSON may omit stays absent, since a step may have set it to zero. So does an entry of a map, which a step may have deleted.
 func withNestedDefaults(stored, initial *node, t reflect.Type) string {
-	if !isPlainStruct(t) {
-		return stored.text
-	}
-	fields := fieldsOf(withoutPointers(t)).byName
 	return stored.rebuilt(func(_ int, member *node) string {
-		f, own := fields[member.name], initial.member(member.name)
-		if f == nil || !own.isObject() || !member.isObject() || !isPlainStruct(f.typ) {
+		memberType, own := typeOfMember(t, member.name), initial.member(member.name)
+		if memberType == nil || !own.isObject() || !member.isObject() {
 			return member.text
 		}
-		text := withNestedDefaults(member, own, f.typ)
+		text := withNestedDefaults(member, own, memberType)
 		for _, each := range own.members {
-			nested := fieldsOf(withoutPointers(f.typ)).byName[each.name]
+			nested := structField(memberType, each.name)
 			if nested != nil && !nested.isOptional && !nested.isBehindPointer && member.member(each.name) == nil {
 				text = withMember(text, each.withText(each.text))
 			}
@@ -26,8 +22,21 @@ func withNestedDefaults(stored, initial *node, t reflect.Type) string {
 	})
 }
 
-// isPlainStruct reports whether the members of a type's JSON are the fields of a struct.
-func isPlainStruct(t reflect.Type) bool {
-	t = withoutPointers(t)
-	return t.Kind() == reflect.Struct && !convertsItself(t)
+// typeOfMember returns the type of a struct's field or of a map's entry. It returns nil if t has neither.
+func typeOfMember(t reflect.Type, name string) reflect.Type {
+	if f := structField(t, name); f != nil {
+		return f.typ
+	}
+	if t = withoutPointers(t); t.Kind() == reflect.Map && !convertsItself(t) {
+		return t.Elem()
+	}
+	return nil
+}
+
+// structField returns the field with this name. It returns nil unless the members of t's JSON are the fields of a struct.
+func structField(t reflect.Type, name string) *field {
+	if t = withoutPointers(t); t.Kind() != reflect.Struct || convertsItself(t) {
+		return nil
+	}
+	return fieldsOf(t).byName[name]
 }

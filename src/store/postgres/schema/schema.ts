@@ -148,7 +148,7 @@ export async function findProblems(
   return [
     ...readOnlyProblems(catalog),
     ...encodingProblems(catalog),
-    ...rightsProblems(catalog, lockTable),
+    ...rightsProblems(catalog),
     ...rowSecurityProblems(catalog),
     ...schemaProblems(catalog),
     ...(log === undefined ? [] : readerProblems(log, await readersOf(lane, log, call))),
@@ -187,7 +187,7 @@ function encodingProblems({ encoding, missing }: DatabaseCatalog): SetupProblem[
   return [{ check: "encoding", severity: missing.length > 0 ? "fatal" : "harmful", problem, fix }];
 }
 
-function rightsProblems(catalog: DatabaseCatalog, lockTable: string): SetupProblem[] {
+function rightsProblems(catalog: DatabaseCatalog): SetupProblem[] {
   const { existing, inbox, user } = catalog;
   const tables = tablesWithInbox(catalog).filter(({ lackingRights }) => lackingRights.length > 0);
   const closed = existing.find(({ mayUseSchema }) => !mayUseSchema);
@@ -200,14 +200,8 @@ function rightsProblems(catalog: DatabaseCatalog, lockTable: string): SetupProbl
     lacks.unshift(`USAGE on schema ${closed.schema}`);
     grants.unshift(`GRANT USAGE ON SCHEMA ${closed.sqlSchema} TO ${user}`);
   }
-  // Each writer deletes old rows of `locktable_last`. Without DELETE on the other tables a node still leads and puts.
-  const isFatal =
-    closed !== undefined ||
-    tables
-      .filter((table) => table !== inbox)
-      .some(
-        ({ name, lackingRights }) => lackingRights[0] !== "DELETE" || name === `${lockTable}_last`,
-      );
+  // Without DELETE a node could lead and put, but it would never erase the rows of a purged key.
+  const isFatal = closed !== undefined || tables.some((table) => table !== inbox);
   const problem = `this user lacks ${lacks.join("; ")}`;
   return [
     {

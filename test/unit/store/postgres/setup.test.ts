@@ -328,11 +328,7 @@ describeWithPostgres("a database on which a node cannot work", () => {
       for (const right of RIGHTS) {
         await sql(`REVOKE ${right} ON ${table} FROM ${app}`);
         const lacks = `lacks ${right} on ${table}: `;
-        expect(
-          right === "DELETE" && table !== "locktable_last"
-            ? (await put(url(app))).join()
-            : await refusal(url(app)),
-        ).toContain(lacks);
+        expect(await refusal(url(app))).toContain(lacks);
         expect((await doctor(url(app))).failures).toContain(lacks);
         await sql(`GRANT ${right} ON ${table} TO ${app}`);
       }

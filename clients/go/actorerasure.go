@@ -2,6 +2,9 @@ package hedgerow
 
 import (
 	"context"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -35,9 +38,16 @@ func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error
 	// With waitsInQueue the client waits for a slow request, and does not send another. Of two requests, one could
 	// arrive after EraseActor has returned, and erase an actor that the caller has created again.
 	p := policy{what: "EraseActor", writes: true, waitsInQueue: true}
+	if !c.calls.enter() {
+		return ErasedActor{}, closedError()
+	}
+	defer c.calls.leave()
+	p.allowedInClose, p.deadline = true, time.Now().Add(c.timeout)
 	callers := callersOf(ctx)
-	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.EraseActorResponse, error) {
-		return e.actors.EraseActor(ctx, &pb.EraseActorRequest{Key: key, Callers: callers})
+	response, err := callWithValidUntil(ctx, c, p, func(validUntil *timestamppb.Timestamp) (*pb.EraseActorResponse, error) {
+		return callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.EraseActorResponse, error) {
+			return e.actors.EraseActor(ctx, &pb.EraseActorRequest{Key: key, Callers: callers, ValidUntil: validUntil})
+		})
 	})
 	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
 	erased.QueuedCalls = int(response.GetQueuedCalls())

@@ -77,6 +77,24 @@ func (c *Client) validUntil(ctx context.Context, write policy) (*timestamppb.Tim
 	return c.logTime.validUntil(), nil
 }
 
+// callWithValidUntil passes a ValidUntil to send. After ErrExpired it does so again, with a new reading of the log's time.
+func callWithValidUntil[Response any](
+	ctx context.Context, c *Client, p policy, send func(*timestamppb.Timestamp) (Response, error),
+) (response Response, err error) {
+	for range maxExpiredWrites {
+		var validUntil *timestamppb.Timestamp
+		if validUntil, err = c.validUntil(ctx, p); err != nil {
+			return response, err
+		}
+		// After an attempt with an unknown outcome the error is ErrOutcomeUnknown.
+		if response, err = send(validUntil); !errors.Is(err, ErrExpired) {
+			break
+		}
+		c.logTime.forget()
+	}
+	return response, err
+}
+
 func setValidUntil(request any, time *timestamppb.Timestamp) {
 	switch write := request.(type) {
 	case *pb.PutRequest:

@@ -193,7 +193,11 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, ne
 		return errLoopExited
 	}
 	open := func(ctx context.Context, e *endpoint) responseStream[pb.WatchLogResponse] {
-		return e.watchLog(ctx, &pb.WatchLogRequest{Key: key, FromId: proto.String(cmp.Or(after, version)), Heartbeats: true})
+		request := &pb.WatchLogRequest{Key: key, FromId: proto.String(cmp.Or(after, version)), Heartbeats: true}
+		if after != "" && last != nil && !isAppended(*last) {
+			request.LastVersion = proto.String(version) // so the node notices if this row is lost
+		}
+		return e.watchLog(ctx, request)
 	}
 	receive := func(response *pb.WatchLogResponse) error {
 		if response.Entry == nil {
@@ -223,7 +227,9 @@ func (c *Client) followKey(ctx context.Context, key string, start watchStart, ne
 		if err != nil {
 			return err
 		}
-		if (len(now) == 0 && !last.Deleted) || (after != "" && slices.ContainsFunc(now, isAppended)) {
+		// An earlier version is the newest only after a restore or promotion.
+		showsGap := func(entry Entry) bool { return isAppended(entry) || entry.Time.Before(last.Time) }
+		if (len(now) == 0 && !last.Deleted) || (after != "" && slices.ContainsFunc(now, showsGap)) {
 			return newError(ErrExpired, nil, "Watch: versions of %q after %q may have been deleted: start a new watch", key, fromID)
 		}
 		after, version = "", ""

@@ -171,18 +171,10 @@ func sendWrite[Request any, Response versioned](
 	if err = c.watchStarts.awaitBefore(ctx, p, request); err != nil {
 		return response, err
 	}
-	for range maxExpiredWrites {
-		var validUntil *timestamppb.Timestamp
-		if validUntil, err = c.validUntil(ctx, p); err != nil {
-			return response, err
-		}
+	response, err = callWithValidUntil(ctx, c, p, func(validUntil *timestamppb.Timestamp) (Response, error) {
 		setValidUntil(request, validUntil)
-		// After an attempt with an unknown outcome the error is ErrOutcomeUnknown.
-		if response, err = call(ctx, c, p, method, request); !errors.Is(err, ErrExpired) {
-			break
-		}
-		c.logTime.forget()
-	}
+		return call(ctx, c, p, method, request)
+	})
 	c.logTime.update(response.GetTimestamp())
 	if errors.Is(err, ErrFenced) && w.held != nil {
 		c.loseFenced(*w.held)

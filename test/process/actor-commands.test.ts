@@ -236,7 +236,13 @@ test.each([
   async (line, advice) => {
     for (const event of ["death", "interruption"]) {
       const server = createServer((socket) =>
-        socket.once("data", () => (event === "death" ? socket.destroy() : stop.abort())),
+        socket.once("data", (request) => {
+          // An erasure first reads the log's time, and goes on if that is refused.
+          if (request.includes("/Status "))
+            socket.end("HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+          else if (event === "death") socket.destroy();
+          else stop.abort();
+        }),
       );
       atEnd(() => void server.close());
       await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -3430,6 +3430,7 @@ type ActorServiceClient interface {
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
 	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
 }
@@ -3524,6 +3525,7 @@ type ActorServiceHandler interface {
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
 	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
 }

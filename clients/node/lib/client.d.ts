@@ -4571,6 +4571,13 @@ type WatchLogRequest = Message<"hedgerow.v1.WatchLogRequest"> & {
      * @generated from field: bool heartbeats = 3;
      */
     heartbeats: boolean;
+    /**
+     * The `version` of the last entry that the watcher has seen, if that is a `no_append` version after `from_id`. The watch
+     * fails with `expired` if a failover or restore has lost it, and no version follows. Nodes before 0.12.0 ignore this.
+     *
+     * @generated from field: optional string last_version = 4;
+     */
+    lastVersion?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.WatchLogRequest.
@@ -6410,6 +6417,13 @@ type EraseActorRequest = Message<"hedgerow.v1.EraseActorRequest"> & {
      * @generated from field: optional string callers = 2;
      */
     callers?: string | undefined;
+    /**
+     * Deadline for the erasure to begin, as in PutRequest. A delayed request then cannot erase an actor that was created
+     * again later. The wait for the key's running handler does not count. Nodes before 0.12.0 ignore this.
+     *
+     * @generated from field: google.protobuf.Timestamp valid_until = 3;
+     */
+    validUntil?: Timestamp | undefined;
 };
 /**
  * Describes the message hedgerow.v1.EraseActorRequest.
@@ -10907,6 +10921,7 @@ declare const ActorService: GenService<{
      * A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
      *
      * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+     * - `expired`: `valid_until` has passed. This call erased nothing.
      * - Any other error: the actor may be partly erased. Repeat the call.
      *
      * @generated from rpc hedgerow.v1.ActorService.EraseActor

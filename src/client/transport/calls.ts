@@ -224,7 +224,7 @@ export class Calls {
   ): Promise<MessageShape<O>> {
     using operation = this.#begin(method.name, options, this.options.timeoutMs);
     const send = (request: MessageShape<I>) =>
-      isWrite(method)
+      isWrite(method) || method.localName === "eraseActor"
         ? this.#write(method, request, options, operation)
         : this.#send(method, request, options, operation);
     const call = () => make(send);
@@ -277,7 +277,7 @@ export class Calls {
     }
   }
 
-  /** Sends a write with one last valid time for all its attempts, unless the caller has set one. */
+  /** Sends a write or an erasure with one last valid time for all its attempts, unless the caller has set one. */
   async #write<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,

@@ -46,7 +46,10 @@ export async function* watchLog(
   if (initial && position.current)
     yield create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
-  const request = () => ({ key, fromId: position.fromId, heartbeats: true });
+  const request = () => {
+    const { fromId, lastVersion } = position;
+    return { key, fromId, heartbeats: true, ...(lastVersion !== null && { lastVersion }) };
+  };
   for (let isEstablished = fromId === undefined; ; isEstablished = true) {
     const watch = { method, request, deadline, isEstablished };
     try {
@@ -85,6 +88,11 @@ class WatchPosition {
     return this.after || this.#version;
   }
 
+  /** The version of a `-` row after `fromId`, so the node notices if that row is lost; null: there is none. */
+  get lastVersion(): string | null {
+    return this.after !== "" && this.#newest?.id === NO_APPEND_ID ? this.#version : null;
+  }
+
   /** The version at the position; null if the key has no value there. */
   get current(): Entry | null {
     return this.#newest?.deleted ? null : this.#newest;
@@ -116,11 +124,13 @@ class WatchPosition {
 
   /**
    * Called when the version `fromId` has been erased, as each purge's tombstone is in the end. `newest` are the key's
-   * versions now. Returns false if the watch may have missed a later version.
+   * versions now. Returns false if the watch may have missed a later version, or if a restore has left only an earlier one.
    */
   skipErased(newest: readonly Entry[]): boolean {
     const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
-    const mayHaveGap = this.after !== "" && newest.some(({ id }) => id !== NO_APPEND_ID);
+    const isEarlier = ({ timestamp }: Entry) => compare(timestamp, this.#newest?.timestamp) < 0;
+    const mayHaveGap =
+      this.after !== "" && newest.some((entry) => entry.id !== NO_APPEND_ID || isEarlier(entry));
     if (hasMissedDeletion || mayHaveGap) return false;
     this.after = "";
     this.#version = "";

@@ -6,6 +6,7 @@ import { withPassedCallers } from "../../owners/callers.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { alarmToWire } from "../../states/alarms/listed-alarm.ts";
 import { entryToWire } from "./log-reads.ts";
+import { lastValidTimeOf } from "./log-writes.ts";
 
 const { getActor, changeAlarm, eraseActor } = ActorService.method;
 
@@ -32,10 +33,10 @@ export function actorRoutes(
       parts.logger.warn("a client asks to change an alarm", fields);
       return parts.actors.changeAlarm(request, call);
     }),
-    serve(eraseActor, ({ key, callers }, call) => {
+    serve(eraseActor, ({ key, callers, validUntil }, call) => {
       // The key may name the customer, and logs outlast the erasure.
       parts.logger.warn("a client asks to erase an actor", callerOf(call));
-      return withPassedCallers(callers, call.headers, () => parts.actors.erase(key, call));
+      return withPassedCallers(callers, call.headers, () => parts.actors.erase(key, call, lastValidTimeOf(validUntil)));
     }),
   ];
 }

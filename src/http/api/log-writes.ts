@@ -119,13 +119,14 @@ function optionsOf(
     timeoutMs,
     signal,
     [IS_ADMITTED]: true,
-    [VALID_UNTIL]: validUntil === undefined ? Infinity : lastValidTimeOf(validUntil),
+    [VALID_UNTIL]: lastValidTimeOf(validUntil),
   };
 }
 
 /** Converts to microseconds since the epoch. A time before the epoch becomes 0, which has passed as well. */
-function lastValidTimeOf({ seconds, nanos }: Timestamp): number {
-  return Math.max(0, Number(seconds) * 1e6 + Math.floor(nanos / 1e3));
+export function lastValidTimeOf(time: Timestamp | undefined): number {
+  if (time === undefined) return Infinity;
+  return Math.max(0, Number(time.seconds) * 1e6 + Math.floor(time.nanos / 1e3));
 }
 
 function putFromWire({ key, value, ttl, ephemeral }: KeyPut) {

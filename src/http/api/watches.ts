@@ -12,6 +12,7 @@ import type {
   WatchPrefixResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { PAGE_SIZE } from "../../keys/read/page.ts";
+import { LAST_VERSION } from "../../keys/watch/key-watch.ts";
 import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
 import { PAGE_METER } from "../../keys/watch/page-meter.ts";
 import type { HedgerowNode } from "../../api/node.ts";
@@ -30,12 +31,13 @@ type MeteredContext = HandlerContext & { readonly meter?: CallMeter | undefined 
 export function watchLog(
   node: HedgerowNode,
   clock: Clock,
-  { key, fromId, heartbeats }: WatchLogRequest,
+  { key, fromId, lastVersion, heartbeats }: WatchLogRequest,
   { signal, meter }: MeteredContext,
 ): AsyncIterable<MessageInitShape<typeof WatchLogResponseSchema>> {
   const options = {
     fromId,
     signal,
+    [LAST_VERSION]: lastVersion,
     [PAGE_METER]: meter?.createWatchMeter(),
     // The clients of all releases set both fields, and resume. Other callers may not.
     [IS_MOVABLE]: heartbeats && fromId !== undefined,

@@ -340,7 +340,7 @@ function requestKeyOf(request: WatchRequest): string {
   const { case: kind, value } = request;
   return JSON.stringify(
     kind === "log"
-      ? [value.key, value.fromId ?? null]
+      ? [value.key, value.fromId ?? null, value.lastVersion ?? null]
       : [value.prefix, value.cursor, value.timed === true],
   );
 }

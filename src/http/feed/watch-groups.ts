@@ -5,6 +5,7 @@ import type { WatchBatch } from "../../api/watches.ts";
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { WatchLogRequest, WatchPrefixRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { LAST_VERSION } from "../../keys/watch/key-watch.ts";
 import { IS_MOVABLE } from "../../keys/watch/lasting-outage.ts";
 import { PAGE_METER } from "../../keys/watch/page-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
@@ -136,10 +137,10 @@ export class KeyGroup extends WatchGroup<LogEntry> {
   }
 
   protected openWatch(): AsyncIterator<LogEntry> {
-    const { key, fromId } = this.request;
+    const { key, fromId, lastVersion } = this.request;
     // The id `-` stands for whichever version the key has without appending.
     const hasPosition = fromId !== undefined && fromId !== NO_APPEND_ID;
-    const options = { fromId, [IS_MOVABLE]: hasPosition, [PAGE_METER]: this.meter };
+    const options = { fromId, [LAST_VERSION]: lastVersion, [IS_MOVABLE]: hasPosition, [PAGE_METER]: this.meter };
     return this.host.node.watch(key, options);
   }
 

@@ -70,7 +70,12 @@ export interface KeyWatchStart {
   readonly unread: StoredEntry[];
 }
 
-type KeyWatchOptions = WatchOptions & MovableWatch & MeteredWatch;
+/** Option of a client's watch that resumes: the last version that it saw, if that is a `-` row after `fromId`. */
+export const LAST_VERSION = Symbol("lastVersion");
+
+type KeyWatchOptions = WatchOptions &
+  MovableWatch &
+  MeteredWatch & { readonly [LAST_VERSION]?: string | undefined };
 
 /** One watcher of a key. It reads at its own pace, and keeps one page. */
 export class KeyWatch {
@@ -94,7 +99,7 @@ export class KeyWatch {
       const position = advance(START, rows, readAt);
       return { position, timeline, unread: position.exists ? rows : [] };
     }
-    const begin = () => this.#begin(fromId);
+    const begin = () => this.#begin(fromId, watch[LAST_VERSION]);
     // A watch for new versions fails in an outage: if it started late, it would miss the versions until then.
     const read = fromId === undefined ? this.operation.race(begin()) : this.#retry(watch, begin);
     return { position: await read, timeline, unread: [] };
@@ -146,18 +151,19 @@ export class KeyWatch {
     return { rows: row === null ? [] : [row], readAt };
   }
 
-  async #begin(fromId: string | undefined): Promise<KeyPosition> {
+  async #begin(fromId: string | undefined, lastVersion = ""): Promise<KeyPosition> {
     const { key, reader } = this.target.source;
     if (fromId === "") return START;
     if (fromId !== undefined) checkVersionId(fromId);
     const completeAt = this.options.runtime.clock.now();
     const newest = await reader.readNewest(key, this.operation);
+    if (newest !== null && newest.timestamp < noAppendTimestampOf(lastVersion)) throw lostError(key);
     const startsAtEnd = fromId === undefined || (newest !== null && fromId === versionOf(newest));
     if (startsAtEnd) return advance(START, newest === null ? [] : [newest], completeAt);
     const version = await reader.findVersion(key, fromId, this.operation);
     if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);
     // The version of a `-` row has its position, even if the row has been replaced.
-    const timestamp = Number(/^-@(\d{1,16})$/.exec(fromId)?.[1]);
+    const timestamp = noAppendTimestampOf(fromId);
     if (timestamp <= (newest?.timestamp ?? -1)) {
       return { ...START, after: { timestamp, id: NO_APPEND_ID } };
     }
@@ -239,8 +245,13 @@ function cursorOf({ timestamp, id }: VersionHead): LogCursor {
   return { timestamp, id };
 }
 
+/** The timestamp in the version of a `-` row; NaN for any other text. */
+function noAppendTimestampOf(version: string): number {
+  return Number(/^-@(\d{1,16})$/.exec(version)?.[1]);
+}
+
 function lostError(key: string): HedgerowError {
-  const problem = `a failover of the database has lost the last version of ${JSON.stringify(key)} that this watch saw`;
+  const problem = `a failover or restore of the database has lost the last version of ${JSON.stringify(key)} that this watch saw`;
   return new HedgerowError("expired", `watch: ${problem}: start a new watch`);
 }
 

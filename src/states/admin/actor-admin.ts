@@ -16,6 +16,7 @@ import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
+import type { LogStore } from "../../store/ports.ts";
 import { type AlarmRow, alarmRowOf } from "../alarms/alarm-rows.ts";
 import { PLAIN_ALARM } from "../key-alarms.ts";
 import { keyMovedError } from "../step-errors.ts";
@@ -39,8 +40,11 @@ const { getDeclaredAlarms, changeOwnedAlarm, retryOwnedAlarms, eraseOwnedActor }
 const TIMEOUT_MS = 30_000;
 /** Milliseconds for which `get` waits for the key's owner to list the alarms that its service declares. */
 const DECLARED_TIMEOUT_MS = 2_000;
+/** Milliseconds within which an erasure must reach the key's owner, if its caller has set no last valid time. */
+const ERASURE_VALID_MS = 45_000;
 
 interface ActorAdminOptions extends LeaderAccess, ActorRowsOptions {
+  readonly store: ActorRowsOptions["store"] & Pick<LogStore, "time">;
   readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
   /** Throws `not_supported` if this node runs without shards, and so knows no owners of keys. */
   readonly owners: () => Pick<Owners, "shardHolder" | "keyShards" | "ownerOf">;
@@ -89,11 +93,12 @@ export class ActorAdmin {
           retried: await this.#owned(actor).retryAlarms(actor),
         })),
       ),
-      serve(eraseOwnedActor, async ({ key, callers }, call) => {
+      serve(eraseOwnedActor, async ({ key, callers, validUntil = Infinity }, call) => {
         checkCallers({ callers }, "eraseActor");
-        return await this.#withActor("eraseActor", key, call, async (actor) => ({
-          response: await this.#owned(actor).erase({ ...actor, callers }),
-        }));
+        return await this.#withActor("eraseActor", key, call, async (actor) => {
+          await this.#checkValid(validUntil, actor.operation);
+          return { response: await this.#owned(actor).erase({ ...actor, callers }) };
+        });
       }),
     ];
   }
@@ -168,9 +173,9 @@ export class ActorAdmin {
 
   /**
    * Erases an actor. It also accepts a key whose state prefix was removed, if its alarms or the recorded results of
-   * its calls remain.
+   * its calls remain. Throws `expired`, and erases nothing, if the log's clock is after `validUntil`, in microseconds.
    */
-  async erase(key: string, call: CallOptions): Promise<ErasedActor> {
+  async erase(key: string, call: CallOptions, validUntil = Infinity): Promise<ErasedActor> {
     const { log } = this.options;
     using operation = this.#operation("eraseActor", call);
     const prefix = await findStatePrefix(log.statePrefixes, key, operation.limits());
@@ -182,18 +187,31 @@ export class ActorAdmin {
         key,
         ", or erase an ordinary key with `hedgerow purge`",
       );
+    const time = await this.#checkValid(validUntil, operation);
+    const validAtOwner = Math.min(validUntil, time + ERASURE_VALID_MS * 1e3);
     try {
       return prefix === null
         ? await eraseUntilEmpty(rows, new OwnerlessWriter(log, key, operation))
-        : await this.#eraseAtOwner({ key, prefix, rows, operation });
+        : await this.#eraseAtOwner({ key, prefix, rows, operation }, validAtOwner);
     } catch (error) {
       throw mayHaveWritten(error) ? partlyErasedError(key, error) : error;
     }
   }
 
-  async #eraseAtOwner(actor: ActorCall): Promise<ErasedActor> {
+  /**
+   * Returns the log's time. A request's timeout starts only when a node reads it. So without this check, a request
+   * that has waited in the socket of a frozen node could erase an actor that was created again long after.
+   */
+  async #checkValid(validUntil: number, operation: Operation): Promise<number> {
+    const time = await this.options.store.time(operation.limits());
+    if (time <= validUntil) return time;
+    const problem = "eraseActor: the request arrived after its last valid time, and erased nothing";
+    throw new HedgerowError("expired", `${problem}: erase the actor again`);
+  }
+
+  async #eraseAtOwner(actor: ActorCall, validUntil: number): Promise<ErasedActor> {
     const { key, rows } = actor;
-    const request = { key, callers: [...(await currentCallers())] };
+    const request = { key, callers: [...(await currentCallers())], validUntil };
     const { response } = await this.#askOwner(actor, eraseOwnedActor, request, async (writer) => ({
       response: await eraseUntilEmpty(rows, writer),
     }));

@@ -8,6 +8,29 @@ const ERASED = { message: { hadState: true, alarms: 2, ids: 3 } };
 
 export const ACTOR_ERASURE: readonly Case[] = [
   {
+    name: "all attempts of an erasure have one last valid time",
+    steps: [
+      ERASE,
+      { request: "EraseActor", with: { validUntil: "$time" }, respond: "connection breaks" },
+      { request: "EraseActor", with: { validUntil: "$time" }, respond: ERASED },
+      { returns: "true 2 3" },
+    ],
+  },
+  {
+    name: "after expired, an erasure reads the log's time and begins again",
+    steps: [
+      ERASE,
+      { ...REQUEST, respond: { error: "expired" } },
+      { request: "Status", respond: { message: { node: "node", logTime: "2030-01-01T01:00:00Z" } } },
+      {
+        request: "EraseActor",
+        with: { validUntil: { min: "2030-01-01T01:00:44Z", max: "2030-01-01T01:00:45Z" } },
+        respond: ERASED,
+      },
+      { returns: "true 2 3" },
+    ],
+  },
+  {
     name: "after a lost response, an erasure is retried at the next address",
     client: { addresses: 2 },
     steps: [

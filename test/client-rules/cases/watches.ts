@@ -1,8 +1,35 @@
 // The watches of keys and prefixes in "Resuming a watch" of src/client/transport/feed/DESIGN.md.
 import type { Case } from "../case.ts";
-import { changes, OUTAGE, prefixRequest, version, watching, watchingKey } from "./items.ts";
+import { changes, entry, OUTAGE, prefixRequest, version, watching, watchingKey } from "./items.ts";
+
+/** A version of the key "k" from a `noAppend` put in second `n`. */
+const replaced = (n: number) => ({ ...entry("k", n, 1), id: "-", version: `-@${n}` });
 
 export const WATCHES: readonly Case[] = [
+  {
+    name: "a resumed watch of a key names the noAppend version that it saw after an appended one",
+    steps: [
+      watchingKey(),
+      { respondTo: "k", respond: { message: { entry: replaced(2) }, next: "connection breaks" } },
+      { yields: "-" },
+      {
+        request: "WatchLog",
+        with: { fromId: "v1", lastVersion: "-@2" },
+        respond: { error: "expired" },
+      },
+      { fails: "expired" },
+    ],
+  },
+  {
+    name: "if a restore has left only an earlier noAppend version, a resumed watch of the key expires",
+    steps: [
+      watchingKey(),
+      { whenever: "Get", respond: { message: { entries: [replaced(0)] } } },
+      { respondTo: "k", respond: "connection breaks" },
+      { request: "WatchLog", with: { fromId: "v1" }, respond: { error: "invalid_argument" } },
+      { fails: "expired" },
+    ],
+  },
   {
     name: "after a broken connection, a key continues at the next address after its last version, and repeats none",
     client: { addresses: 2 },

@@ -363,6 +363,22 @@ test("a change follows its key to the next owner after a crash", () => {
   story.untilCount("charge", 1, 10_000);
 });
 
+test("an erasure that reaches the owner a minute late spares the actor that was created again", () => {
+  const story = new AdminStory();
+  story.put("{}");
+  const { eraseOwnedActor } = OwnedActorService.method;
+  const route = story.owner.core.routes.find(({ method }) => method === eraseOwnedActor);
+  if (route === undefined) throw new Error("the owner has no route for erasures");
+  using handle = spyOn(route, "handle");
+  story.value(story.actors.erase(KEY, {}));
+  const [request, call] = handle.mock.calls[0] as Parameters<typeof route.handle>;
+  story.pass(60_000);
+  story.put("{}");
+  const late = route.handle(request, { ...call, signal: new AbortController().signal });
+  expect(story.outcome(late).error?.code).toBe("expired");
+  expect(story.liveKeys()).toEqual([KEY]);
+});
+
 test("under an older owner, only the retry by prefix works", () => {
   const story = new AdminStory();
   story.put("{}");

@@ -37,6 +37,15 @@ test("the client's time of day jumps ahead: its writes are valid no longer", asy
   expect((times[1] as number) - timestamp).toBeWithin(0, 45e6 + 1);
 });
 
+test("an erasure that arrives after its last valid time is expired, and erases nothing", async () => {
+  const { url } = await serve(await testFolder(), ["--state-prefix", "subs/"]);
+  const client = createClient({ addresses: url });
+  const { timestamp } = await client.put({ key: "subs/1", value: "{}" });
+  const validUntil = timestampOf(microsOf(timestamp) - 1);
+  await expectCode(client.eraseActor({ key: "subs/1", validUntil }), "expired");
+  expect(await client.eraseActor({ key: "subs/1" })).toMatchObject({ hadState: true });
+});
+
 test("the caller's own last valid time has passed: each kind of write is expired, and writes nothing", async () => {
   const folder = await testFolder();
   for (const url of [await startNode(folder), await startNode(folder)]) {

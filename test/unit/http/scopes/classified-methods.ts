@@ -58,7 +58,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   watchPrefix: byPrefix("cursor heartbeats timed"),
   watchLog: {
     names: { key: "read" },
-    others: "fromId heartbeats",
+    others: "fromId heartbeats lastVersion",
     request: (key) => ({ key, fromId: "" }),
   },
   put: {
@@ -95,7 +95,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "name retry set cancel",
     request: (key) => ({ key, cancel: true }),
   },
-  eraseActor: { names: { key: "write" }, others: "callers", request: (key) => ({ key }) },
+  eraseActor: { names: { key: "write" }, others: "callers validUntil", request: (key) => ({ key }) },
   listQueuedCalls: {
     names: { key: "read", prefix: "read prefix" },
     others: "troubled after limit",

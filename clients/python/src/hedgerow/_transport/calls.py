@@ -56,6 +56,8 @@ _MAX_WRITE_ATTEMPT = 15
 _MAX_EXPIRED_WRITES = 3
 """Maximum `expired` errors of one write. It gets a new `valid_until` only if all its attempts had no effect."""
 _WRITES = (pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
+_EXPIRING = (*_WRITES, pb.EraseActorRequest)
+"""Requests with a `valid_until`."""
 _CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest, pb.AcquireRunRequest, pb.RenewRunRequest)
 """A second acquisition could get a second grant, and renewals overlap by their own rules."""
 _ORDER_DEPENDENT = (pb.PauseScheduleRequest, pb.ResumeScheduleRequest)
@@ -264,7 +266,7 @@ class Calls:
         timeout: Seconds | None,
     ) -> _Call[Request, Response]:
         deadline, is_write = now() + self.timeout_of(timeout), isinstance(request, _WRITES)
-        return _Call(method, request, idempotency, deadline, is_write, needs_valid_until=is_write)
+        return _Call(method, request, idempotency, deadline, is_write, needs_valid_until=isinstance(request, _EXPIRING))
 
     async def _complete(self, call: _Call[Request, Response]) -> Response:
         """Makes the call's remaining attempts."""
@@ -347,7 +349,7 @@ class Calls:
 
         Raises `outcome_unknown` in place of a refusal if an earlier attempt may still take effect.
         """
-        if error.code == "expired" and call.is_write and not call.had_unknown_outcome:
+        if error.code == "expired" and isinstance(call.request, _EXPIRING) and not call.had_unknown_outcome:
             return self._plan_new_valid_until(call)
         if error.code == "overloaded" and isinstance(call.request, pb.SpillAppendRequest | pb.SpillFetchRequest):
             return False  # `move_records` repeats the call

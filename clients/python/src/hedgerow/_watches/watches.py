@@ -90,7 +90,10 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
         return self._after or self._version
 
     def _begin_stream(self) -> pb.WatchLogRequest:
-        return pb.WatchLogRequest(key=self._key, from_id=self._from_id, heartbeats=True)
+        request = pb.WatchLogRequest(key=self._key, from_id=self._from_id, heartbeats=True)
+        if self._after and self._newest and self._newest.id == NO_APPEND_ID:
+            request.last_version = self._version  # so the node notices if this row is lost
+        return request
 
     def _advance(self, entry: Entry) -> bool:
         """Returns whether the version is new."""
@@ -128,8 +131,11 @@ class KeyWatch(ResumedStream[tuple[Entry, ...], Entry]):
 
     def _skip_erased(self, newest: list[Entry]) -> None:
         """Continues after an erased version, such as a purge's. Raises `expired` if a later one may be missing."""
-        was_deleted = self._newest is not None and self._newest.deleted
-        if (self._after and any(entry.id != NO_APPEND_ID for entry in newest)) or not (newest or was_deleted):
+        last = self._newest
+        was_deleted = last is not None and last.deleted
+        # An earlier version is the newest only after a restore or promotion.
+        may_have_gap = any(entry.id != NO_APPEND_ID or (last and entry.timestamp < last.timestamp) for entry in newest)
+        if (self._after and may_have_gap) or not (newest or was_deleted):
             problem = f"versions of {self._key!r} after {self._from_id!r} may have been deleted"
             raise HedgerowError("expired", f"{problem}: start a new watch")
         self._after = self._version = ""

@@ -7775,6 +7775,7 @@ class ActorService(Protocol):
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -7925,6 +7926,7 @@ class ActorServiceClient(ConnectClient):
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
         return await self.execute_unary(
@@ -7983,6 +7985,7 @@ class ActorServiceSync(Protocol):
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -8131,6 +8134,7 @@ class ActorServiceClientSync(ConnectClientSync):
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
         - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
+        - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
         return self.execute_unary(

@@ -31,7 +31,13 @@ import type {
   WatchOptions,
 } from "./watches.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import type { DeclaredSchedule, RunInfo, ScheduledJob, ScheduleInfo, ScheduleOptions } from "./schedules.ts";
+import type {
+  DeclaredSchedule,
+  RunInfo,
+  ScheduledJob,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "./schedules.ts";
 
 /**
  * The methods that nodes and clients of `connect` have in common. For a client, "this node" is the node that it calls,
@@ -396,7 +402,12 @@ export interface Cluster extends AsyncDisposable {
    * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
    * await cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options).accepted;
    */
-  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): DeclaredSchedule;
+  schedule(
+    name: string,
+    cron: string,
+    job: ScheduledJob,
+    options?: ScheduleOptions,
+  ): DeclaredSchedule;
   /**
    * Lists the schedules of the whole cluster, sorted by name.
    *

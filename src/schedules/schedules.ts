@@ -234,7 +234,10 @@ export class Schedules {
   }
 
   /** Compares the declaration with the stored state, and retries the read until the schedule ends. */
-  async #endIfMistaken({ definition, stopping: signal }: LocalSchedule, declaration: ScheduleDeclaration): Promise<void> {
+  async #endIfMistaken(
+    { definition, stopping: signal }: LocalSchedule,
+    declaration: ScheduleDeclaration,
+  ): Promise<void> {
     const { name } = definition;
     while (!signal.aborted) {
       try {

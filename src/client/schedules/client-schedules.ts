@@ -78,7 +78,12 @@ export class ClientSchedules {
   }
 
   /** The returned function ends the schedule. Throws `invalid_argument` or `too_large`. */
-  add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): DeclaredSchedule {
+  add(
+    name: string,
+    cron: string,
+    job: ScheduledJob,
+    options: ScheduleOptions = {},
+  ): DeclaredSchedule {
     const { clock, logger, warner, waits, work } = this.options;
     const rules = scheduleRules(name, options);
     const { text } = parseCron(cron);

@@ -36,7 +36,9 @@ export function actorRoutes(
     serve(eraseActor, ({ key, callers, validUntil }, call) => {
       // The key may name the customer, and logs outlast the erasure.
       parts.logger.warn("a client asks to erase an actor", callerOf(call));
-      return withPassedCallers(callers, call.headers, () => parts.actors.erase(key, call, lastValidTimeOf(validUntil)));
+      return withPassedCallers(callers, call.headers, () =>
+        parts.actors.erase(key, call, lastValidTimeOf(validUntil)),
+      );
     }),
   ];
 }

@@ -140,7 +140,12 @@ export class KeyGroup extends WatchGroup<LogEntry> {
     const { key, fromId, lastVersion } = this.request;
     // The id `-` stands for whichever version the key has without appending.
     const hasPosition = fromId !== undefined && fromId !== NO_APPEND_ID;
-    const options = { fromId, [LAST_VERSION]: lastVersion, [IS_MOVABLE]: hasPosition, [PAGE_METER]: this.meter };
+    const options = {
+      fromId,
+      [LAST_VERSION]: lastVersion,
+      [IS_MOVABLE]: hasPosition,
+      [PAGE_METER]: this.meter,
+    };
     return this.host.node.watch(key, options);
   }
 

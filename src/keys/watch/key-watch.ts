@@ -157,7 +157,8 @@ export class KeyWatch {
     if (fromId !== undefined) checkVersionId(fromId);
     const completeAt = this.options.runtime.clock.now();
     const newest = await reader.readNewest(key, this.operation);
-    if (newest !== null && newest.timestamp < noAppendTimestampOf(lastVersion)) throw lostError(key);
+    if (newest !== null && newest.timestamp < noAppendTimestampOf(lastVersion))
+      throw lostError(key);
     const startsAtEnd = fromId === undefined || (newest !== null && fromId === versionOf(newest));
     if (startsAtEnd) return advance(START, newest === null ? [] : [newest], completeAt);
     const version = await reader.findVersion(key, fromId, this.operation);

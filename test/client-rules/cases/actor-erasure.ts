@@ -21,7 +21,10 @@ export const ACTOR_ERASURE: readonly Case[] = [
     steps: [
       ERASE,
       { ...REQUEST, respond: { error: "expired" } },
-      { request: "Status", respond: { message: { node: "node", logTime: "2030-01-01T01:00:00Z" } } },
+      {
+        request: "Status",
+        respond: { message: { node: "node", logTime: "2030-01-01T01:00:00Z" } },
+      },
       {
         request: "EraseActor",
         with: { validUntil: { min: "2030-01-01T01:00:44Z", max: "2030-01-01T01:00:45Z" } },

@@ -42,7 +42,9 @@ test("a newer state reaches no older handler, and its alarm waits for a newer on
 
 test("a nested field or a text with the reserved name is no version", () => {
   const story = new StepStory({ nodes: 1 });
-  story.put(JSON.stringify({ moves: 0, rings: 0, version: 3, inner: JSON.parse(NEWER), text: NEWER }));
+  story.put(
+    JSON.stringify({ moves: 0, rings: 0, version: 3, inner: JSON.parse(NEWER), text: NEWER }),
+  );
   expect(story.send("move")).toBe("1");
 });
 

@@ -100,7 +100,8 @@ test("a schedule and a task that are added in an outage begin after it", async (
 
 test.each(KINDS)("a %s tells the program whether its schedule is accepted", async (kind, open) => {
   const own = open();
-  const declare = (cron: string) => own.schedule(`verdict-${kind}`, cron, () => {}, { timeZone: "UTC" });
+  const declare = (cron: string) =>
+    own.schedule(`verdict-${kind}`, cron, () => {}, { timeZone: "UTC" });
   const error = await expectCode(declare("*/90 * * * *").accepted, "invalid_argument");
   expect(error.message).toContain("@every 90m");
   const end = declare("30 2 29 2 *");
@@ -110,7 +111,9 @@ test.each(KINDS)("a %s tells the program whether its schedule is accepted", asyn
 
 test("a schedule's verdict waits through an outage, unless the schedule ends", async () => {
   const { client, outage } = clientInOutage();
-  const [ended, refused] = ["ended", "refused"].map((name) => client.schedule(name, "*/90 * * * *", () => {}));
+  const [ended, refused] = ["ended", "refused"].map((name) =>
+    client.schedule(name, "*/90 * * * *", () => {}),
+  );
   await until(() => outage.refused > 2);
   ended?.();
   await ended?.accepted;

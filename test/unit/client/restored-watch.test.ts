@@ -9,7 +9,12 @@ import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";
 
-const OPTIONS = { ...STALL_PROOF, address: "127.0.0.1:0", http: "127.0.0.1:0", logger: silentLogger };
+const OPTIONS = {
+  ...STALL_PROOF,
+  address: "127.0.0.1:0",
+  http: "127.0.0.1:0",
+  logger: silentLogger,
+};
 const startOn = (file: string) => start({ ...OPTIONS, store: `sqlite:${file}` });
 
 test.each([true, false])(

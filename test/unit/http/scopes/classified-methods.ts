@@ -95,7 +95,11 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "name retry set cancel",
     request: (key) => ({ key, cancel: true }),
   },
-  eraseActor: { names: { key: "write" }, others: "callers validUntil", request: (key) => ({ key }) },
+  eraseActor: {
+    names: { key: "write" },
+    others: "callers validUntil",
+    request: (key) => ({ key }),
+  },
   listQueuedCalls: {
     names: { key: "read", prefix: "read prefix" },
     others: "troubled after limit",

@@ -11,7 +11,6 @@ import { FetchFailure, isBareTimeout } from "../client/transport/connection.ts";
 import { checkClientOptions, type ClientOptions } from "../client/client-options.ts";
 import { Renewer } from "../client/lease/renewer.ts";
 import { Calls as ClientCalls } from "../client/transport/calls.ts";
-import { RequestChecker } from "../client/transport/request-checker.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { StatusRequestSchema, StatusResponse } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { openTracer } from "../node/tracing.ts";
@@ -195,7 +194,7 @@ export class OpenServers implements AsyncDisposable {
   holdingClient(): { holding: HedgerowClient; renewer: Renewer } {
     const options = checkClientOptions({ addresses: this.urls, graceMs: 0, ...this.options });
     const calls = new ClientCalls(options, webRuntime());
-    const holding = clientOf(calls, calls.runtime.clock, new RequestChecker(null));
+    const holding = clientOf(calls, calls.runtime.clock);
     const { clock, random } = this.context.runtime;
     return { holding, renewer: new Renewer(clock, random, calls.addresses) };
   }

@@ -2,7 +2,6 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError, usageError } from "../errors.ts";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { stderrLogger } from "../observe/format.ts";
 import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
@@ -15,7 +14,7 @@ import { subscribe } from "./transport/subscribe.ts";
 import { watchLog } from "./transport/watch-log.ts";
 import { watchPrefix } from "./transport/watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./client-options.ts";
-import { RequestChecker } from "./transport/request-checker.ts";
+import { checkRequest } from "./transport/check-request.ts";
 
 export type { HedgerowClient, ProtocolClient };
 
@@ -25,8 +24,7 @@ export type { HedgerowClient, ProtocolClient };
  * HTTP/1.1. Throws `invalid_argument` for invalid options.
  *
  * - Requests have the schema's fields, which differ from the library's options. An unknown field or a wrong type fails
- *   with `invalid_argument`, and nothing is sent. The oldest methods, such as `put`, instead warn once on the console if
- *   they can drop the field or convert the value.
+ *   with `invalid_argument`, and nothing is sent.
  * - If an error names a leader that is in `addresses`, the client retries there. It reads a long history in pages.
  * - `watchLog` and `watchPrefix` resume at the next address when their stream breaks or is silent for 12 s. `watchPrefix`
  *   also leaves a node that has reported an `outage` for 8 s, and never yields a `partial` batch.
@@ -41,7 +39,7 @@ export type { HedgerowClient, ProtocolClient };
 export function createClient(options: ClientOptions): ProtocolClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  const client = clientOf(calls, runtime.clock);
   return protocolClientOf((method) => {
     const call: ProtocolCall | null = Reflect.get(client, method.localName) ?? null;
     return call !== null && givesStream(method) ? leavable(call) : call;
@@ -60,11 +58,11 @@ function leavable(call: ProtocolCall): ProtocolCall {
     );
 }
 
-export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): ProtocolClient {
+export function clientOf(calls: Calls, clock: Clock): ProtocolClient {
   const functions = (method: DescMethod) =>
     BATCH_METHODS.includes(method)
       ? null
-      : checked(checker, method, functionOf(calls, clock, method));
+      : checked(method, functionOf(calls, clock, method));
   return protocolClientOf(functions);
 }
 
@@ -94,12 +92,12 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod): ProtocolCal
 }
 
 /** Checks the arguments before the call. The promise or the stream reports invalid arguments like any other error. */
-function checked(checker: RequestChecker, method: DescMethod, call: ProtocolCall) {
+function checked(method: DescMethod, call: ProtocolCall) {
   const { methodKind } = method;
   const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
   async function* checkedRequests(requests: AsyncIterable<unknown>) {
     for await (const request of requests) {
-      checker.check(method, request);
+      checkRequest(method, request);
       yield request;
     }
   }
@@ -109,7 +107,7 @@ function checked(checker: RequestChecker, method: DescMethod, call: ProtocolCall
       if (takesStream && Symbol.asyncIterator in Object(given))
         return call(checkedRequests(given), options);
       for (const request of takesStream && Array.isArray(given) ? given : [given])
-        checker.check(method, request);
+        checkRequest(method, request);
     } catch (error) {
       return givesStream(method) ? failingStream(error) : Promise.reject(error);
     }

@@ -5628,7 +5628,6 @@ var NEVER_DUPLICATED = new Set([
   "awaitRuns",
   "renewRun",
   "renewRuns",
-  "keepHold",
   "attach",
   "finishDeliveries",
   "detach"
@@ -5682,9 +5681,6 @@ function isWrite({ parent, localName }) {
   return parent === HedgerowService && IDEMPOTENCY[localName] === "by id";
 }
 function hasLastingEffect(method, idempotency) {
-  const { holdLock, holdSemaphore } = HedgerowService.method;
-  if (method === holdLock || method === holdSemaphore)
-    return false;
   return idempotency === "at most once" || isWrite(method);
 }
 function errorAfterUnknownOutcome(last, request) {
@@ -5842,22 +5838,14 @@ function lockCalls(lock) {
     },
     renew: async (client, { id }, call) => (await client.acquireLock({ name, leaseMs, label, token: id }, asRenewal(call))).lease,
     renewalOf: ({ id }) => ({ request: { locks: [{ name, leaseMs, token: id }] } }),
-    release: (client, { id }, call) => client.releaseLock({ name, token: id }, call),
-    async* open(client, request, call) {
-      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
-        yield { id: token, lease };
-    }
+    release: (client, { id }, call) => client.releaseLock({ name, token: id }, call)
   };
 }
-function permitCalls(permit, releases) {
+function permitCalls(permit) {
   const { name, limit } = permit;
-  let hasAsked = false;
   return {
     kind: "permit",
     async acquire(client, request, call) {
-      if (permit.owner !== "" && await releases.isOldestRelease(client, call))
-        throw new HedgerowError("not_supported", "the node does not know holds");
-      hasAsked = true;
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },
@@ -5866,12 +5854,8 @@ function permitCalls(permit, releases) {
     release: (client, { id, hold }, call) => client.releaseSemaphore({ name, owner: id, hold }, call),
     async releaseUnknown(client, hold, call) {
       const { owner } = permit;
-      if (hasAsked && owner !== "")
+      if (owner !== "")
         await client.releaseSemaphore({ name, owner, hold }, call);
-    },
-    async* open(client, request, call) {
-      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
-        yield { id: owner, lease };
     }
   };
 }
@@ -6058,7 +6042,6 @@ var RELEASE_LOST_MS = 500;
 
 class ClientClaim extends HeldClaim {
   id;
-  endsWithStream;
   #lease;
   #grant;
   #options;
@@ -6068,11 +6051,9 @@ class ClientClaim extends HeldClaim {
   constructor(clock, options, grant) {
     super(options.what, () => this.#release());
     this.id = grant.id;
-    this.endsWithStream = grant.lost !== undefined;
     this.#grant = grant;
     this.#options = options;
     this.#lease = new ClaimLease(clock, grant, (error) => this.expire(error));
-    grant.lost?.then((error) => this.#loseBy(error));
   }
   static async confirm(renewer, options, grant, canceled) {
     const claim = new ClientClaim(renewer.clock, options, grant);
@@ -6171,51 +6152,6 @@ class CancelableWait {
   }
 }
 
-// src/client/claims/older-releases.ts
-var OLDER_RELEASE_REFUSALS = ["not_supported", "not_found", "invalid_argument"];
-async function grantByStream({ runtime: { clock, random }, acquiring, lastNode }, calls, waitMs, canceled) {
-  const stream = new AbortController;
-  const unfollow = onAbort(canceled, () => stream.abort());
-  try {
-    let __stack = [];
-    try {
-      const hold = random.id();
-      const request = { hold, wait: durationOf(waitMs) };
-      const { signal } = stream;
-      const messages = calls.open(acquiring, request, { signal })[Symbol.asyncIterator]();
-      const waiting = __using(__stack, new Operation(clock, "the node's response", {}, waitMs + RESPONSE_MS), 0);
-      const { done, value: granted } = await waiting.race(messages.next());
-      if (done)
-        throw new HedgerowError("outcome_unknown", "the node ended the call: try again");
-      const node = lastNode();
-      return {
-        ...granted,
-        renew: async ({ timeoutMs, signal }) => (await node.keepHold({ hold }, { timeoutMs, signal })).lease,
-        release: async () => stream.abort(),
-        lost: streamEndError(messages)
-      };
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  } catch (error) {
-    stream.abort();
-    throw error;
-  } finally {
-    unfollow();
-  }
-}
-async function streamEndError(messages) {
-  try {
-    while (!(await messages.next()).done)
-      ;
-    return new HedgerowError("claim_lost", "the node has ended it");
-  } catch (thrown) {
-    return HedgerowError.from(thrown);
-  }
-}
-
 // src/client/claims/grant-wait.ts
 var LONGEST_WAIT_MS = 8000;
 var PROBE_WAIT_MS = 1000;
@@ -6280,14 +6216,7 @@ class GrantWait {
       waitedMs: waitedMs + this.#clock.now() - this.since,
       signal
     };
-    try {
-      return await grantByCall(clients, calls, wait, onUnreleased);
-    } catch (error) {
-      if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS))
-        throw error;
-      call.waitMs = call.leftMs;
-      return await grantByStream(clients, calls, call.waitMs, signal);
-    }
+    return await grantByCall(clients, calls, wait, onUnreleased);
   }
   #mayContinue({ leftMs, waitMs }, error) {
     if (this.options.waitMs === 0)
@@ -6426,28 +6355,6 @@ function canceledError(what) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
 }
 
-// src/client/claims/older-release-check.ts
-var TRUST_MS = 1e4;
-
-class OlderReleaseCheck {
-  clock;
-  #trustsUntil = Number.NEGATIVE_INFINITY;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  async isOldestRelease(client, call) {
-    const sentAt = this.clock.now();
-    if (sentAt < this.#trustsUntil)
-      return false;
-    const { settings, members } = await client.status({}, call);
-    if (settings === undefined)
-      return true;
-    if (members.every(({ release }) => release !== ""))
-      this.#trustsUntil = sentAt + TRUST_MS;
-    return false;
-  }
-}
-
 // src/client/claims/client-claims.ts
 var DEADLINE_GRACE_MS = 250;
 var MIN_RESPONSE_MS = 1000;
@@ -6459,11 +6366,9 @@ class ClientClaims {
   #queues = new KeyedMutex("locks and permits");
   #stopped = new AbortController;
   #owner;
-  #releases;
   constructor(options) {
     this.options = options;
     this.#owner = options.newOwner();
-    this.#releases = new OlderReleaseCheck(options.runtime.clock);
   }
   lock(name, options = {}) {
     const { leaseMs = DEFAULT_LOCK_LEASE_MS, label = this.options.label } = options;
@@ -6483,7 +6388,7 @@ class ClientClaims {
     const what = `semaphore ${JSON.stringify(name)}`;
     const take = (how) => async (call) => {
       checkArguments(how, {}, call, OPTIONS_OF.acquirePermit);
-      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner }, this.#releases);
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner });
       const claim = await this.#acquire(how, { what, queue: `${what} ${limit}`, calls }, null, call);
       return Object.assign(claim, { semaphore: name, owner: claim.id });
     };
@@ -8887,56 +8792,13 @@ function isSameState(a, b) {
   return a.cursor === b.cursor && a.synced === b.synced && a.hasOutage === b.hasOutage;
 }
 
-// src/client/transport/request-checker.ts
+// src/client/transport/check-request.ts
 import { ScalarType } from "@bufbuild/protobuf";
-var { method: METHODS2 } = HedgerowService;
-var LENIENT = new Set([
-  METHODS2.status,
-  METHODS2.put,
-  METHODS2.get,
-  METHODS2.keys,
-  METHODS2.send,
-  METHODS2.owner,
-  METHODS2.sendToOwner,
-  METHODS2.broadcast,
-  METHODS2.streamToLeader,
-  METHODS2.streamBroadcast,
-  METHODS2.watchMembers,
-  METHODS2.watchLog,
-  METHODS2.holdLock,
-  METHODS2.holdSemaphore,
-  METHODS2.keepHold,
-  METHODS2.acquireLock,
-  METHODS2.releaseLock,
-  METHODS2.acquireSemaphore,
-  METHODS2.releaseSemaphore,
-  METHODS2.claims,
-  METHODS2.spillWrite,
-  METHODS2.spillRead,
-  METHODS2.spillClose,
-  METHODS2.spillStats
-]);
-var MAX_WARNINGS = 100;
-
-class RequestChecker {
-  warn;
-  #warned = new Set;
-  constructor(warn) {
-    this.warn = warn;
-  }
-  check(method, request) {
-    const faults = [];
-    findInMessage(method.input, request ?? {}, "", faults);
-    for (const { text, isTolerable } of faults) {
-      const message = `${method.localName}: ${text}`;
-      if (this.warn === null || !isTolerable || !LENIENT.has(method))
-        throw usageError(message);
-      if (this.#warned.has(message) || this.#warned.size >= MAX_WARNINGS)
-        continue;
-      this.#warned.add(message);
-      this.warn(message);
-    }
-  }
+function checkRequest(method, request) {
+  const faults = [];
+  findInMessage(method.input, request ?? {}, "", faults);
+  if (faults.length > 0)
+    throw usageError(`${method.localName}: ${faults[0]}`);
 }
 function findInMessage(schema, given, path, faults) {
   const subject = path || "the request";
@@ -8966,8 +8828,7 @@ function findInOneof(fields, given, path, faults) {
   if (isObject(given) && chosen === undefined && value === undefined)
     return;
   const cases = fields.map(({ localName }) => `"${localName}"`).join(" or ");
-  const text = `${path} has no known case: give { case, value } with the case ${cases}`;
-  faults.push({ text, isTolerable: true });
+  faults.push(`${path} has no known case: give { case, value } with the case ${cases}`);
 }
 function findInField(field, given, path, faults) {
   if (field.fieldKind === "list") {
@@ -8988,42 +8849,40 @@ function findInField(field, given, path, faults) {
 }
 function findInValue(field, given, path, faults) {
   if (field.message === undefined) {
-    const [fix, is, isConverted] = SCALARS[field.scalar ?? ScalarType.INT32] ?? WHOLE_NUMBER;
+    const [fix, is] = SCALARS[field.scalar ?? ScalarType.INT32] ?? WHOLE_NUMBER;
     if (!is(given))
-      faults.push(wrongType(path, given, fix, isConverted(given)));
+      faults.push(wrongType(path, given, fix));
   } else {
     findInMessage(field.message, given, path, faults);
   }
 }
-var isDigits = (given) => typeof given === "string" && /^-?\d+$/.test(given);
-var isWhole = (given) => typeof given === "bigint" || Number.isSafeInteger(given);
-var WHOLE_NUMBER = ["a whole number", Number.isSafeInteger, isDigits];
-var LONG_NUMBER = ["a bigint", isWhole, isDigits];
+var WHOLE_NUMBER = ["a whole number", Number.isSafeInteger];
+var LONG_NUMBER = [
+  "a bigint",
+  (given) => typeof given === "bigint" || Number.isSafeInteger(given)
+];
 var SCALARS = {
   [ScalarType.STRING]: [
     "a string",
-    (given) => typeof given === "string" && !LONE_SURROGATE.test(given),
-    (given) => Object(given).toString !== Object.prototype.toString
+    (given) => typeof given === "string" && !LONE_SURROGATE.test(given)
   ],
   [ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
-    (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1,
-    Array.isArray
+    (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
   ],
-  [ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean", () => true],
+  [ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
   [ScalarType.INT64]: LONG_NUMBER,
   [ScalarType.UINT64]: LONG_NUMBER
 };
 var LONE_SURROGATE = /\p{Surrogate}/u;
-function wrongType(path, given, fix, isTolerable = false) {
+function wrongType(path, given, fix) {
   const isBrokenText = typeof given === "string" && fix === "a string";
-  const problem = isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;
-  return { text: problem, isTolerable };
+  return isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;
 }
 function unknownField(schema, subject, name) {
-  const isLifetime = schema === METHODS2.put.input && (name === "ttl" || name === "ephemeral");
+  const isLifetime = schema === PutRequestSchema && (name === "ttl" || name === "ephemeral");
   const fix = isLifetime ? "use transact" : `there are ${fieldNames(schema)}`;
-  return { text: `${subject} has no field ${JSON.stringify(name)}: ${fix}`, isTolerable: true };
+  return `${subject} has no field ${JSON.stringify(name)}: ${fix}`;
 }
 function fieldNames({ members }) {
   return members.map(({ localName }) => localName).join(", ") || "no fields";
@@ -9033,7 +8892,7 @@ function fieldNames({ members }) {
 function createClient(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const client = clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+  const client = clientOf(calls, runtime.clock);
   return protocolClientOf((method) => {
     const call = Reflect.get(client, method.localName) ?? null;
     return call !== null && givesStream(method) ? leavable(call) : call;
@@ -9045,8 +8904,8 @@ function givesStream({ methodKind }) {
 function leavable(call) {
   return (request, options = {}) => withLeaveSignal((left) => untilLeft(left, options.signal, (signal) => call(request, { ...options, signal })));
 }
-function clientOf(calls, clock, checker) {
-  const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
+function clientOf(calls, clock) {
+  const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(method, functionOf(calls, clock, method));
   return protocolClientOf(functions);
 }
 function functionOf(calls, clock, method) {
@@ -9075,12 +8934,12 @@ function functionOf(calls, clock, method) {
     }
   };
 }
-function checked(checker, method, call) {
+function checked(method, call) {
   const { methodKind } = method;
   const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
   async function* checkedRequests(requests) {
     for await (const request of requests) {
-      checker.check(method, request);
+      checkRequest(method, request);
       yield request;
     }
   }
@@ -9090,7 +8949,7 @@ function checked(checker, method, call) {
       if (takesStream && Symbol.asyncIterator in Object(given))
         return call(checkedRequests(given), options);
       for (const request of takesStream && Array.isArray(given) ? given : [given])
-        checker.check(method, request);
+        checkRequest(method, request);
     } catch (error) {
       return givesStream(method) ? failingStream(error) : Promise.reject(error);
     }
@@ -13282,7 +13141,7 @@ class ClientWatches {
   }
 }
 function watchingClient(calls) {
-  return clientOf(calls, calls.runtime.clock, new RequestChecker(null));
+  return clientOf(calls, calls.runtime.clock);
 }
 function mirrorOutageError(cause) {
   if (cause.code === "overloaded")
@@ -13307,9 +13166,8 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
   const addresses = new NodeAddresses(urls, http?.reconnect);
   const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
   const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
-  const checker = new RequestChecker(null);
-  const client = clientOf(calls, clock, checker);
-  const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
+  const client = clientOf(calls, clock);
+  const clientWith = (changed) => clientOf(calls.with(changed), clock);
   const holding = clientWith({ graceMs: 0 });
   const renewer = new Renewer(clock, random, addresses);
   const { worker, processZone } = platform;
@@ -13325,7 +13183,6 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     sharedRenewals: checked.shareRequests ? claimRenewals(calls) : undefined,
     trying: client,
     acquiring: clientWith({ retries: urls.length - 1 }),
-    lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
     newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
     label: worker,
     onRetry(error) {

@@ -11599,8 +11599,7 @@ type MethodExamples = {
  * HTTP/1.1. Throws `invalid_argument` for invalid options.
  *
  * - Requests have the schema's fields, which differ from the library's options. An unknown field or a wrong type fails
- *   with `invalid_argument`, and nothing is sent. The oldest methods, such as `put`, instead warn once on the console if
- *   they can drop the field or convert the value.
+ *   with `invalid_argument`, and nothing is sent.
  * - If an error names a leader that is in `addresses`, the client retries there. It reads a long history in pages.
  * - `watchLog` and `watchPrefix` resume at the next address when their stream breaks or is silent for 12 s. `watchPrefix`
  *   also leaves a node that has reported an `outage` for 8 s, and never yields a `partial` batch.

@@ -1,5 +1,4 @@
 import { permitCalls } from "../../client/claims/claim-calls.ts";
-import { OlderReleaseCheck } from "../../client/claims/older-release-check.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";
@@ -41,10 +40,7 @@ export default command({
       command: argv,
       waitMs: wait,
       leftOver: release,
-      ...permitCalls(
-        { name, limit, owner: owner ?? "" },
-        new OlderReleaseCheck(context.runtime.clock),
-      ),
+      ...permitCalls({ name, limit, owner: owner ?? "" }),
     });
   },
 });

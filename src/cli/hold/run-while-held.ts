@@ -97,7 +97,6 @@ function claimClients({ runtime }: CliContext, servers: OpenServers): ClaimClien
     runtime,
     acquiring: servers.client({ retries: servers.urls.length - 1 }),
     ...servers.holdingClient(),
-    lastNode: () => servers.client({ addresses: servers.url, graceMs: 0 }),
     onRetry: (error) => servers.noteRetry(error),
   };
 }
@@ -114,8 +113,7 @@ async function runCommand(
     return child.exitCode;
   }
   const words = [...releaseWords, "--release", claim.id, ...serverWords(servers), "--", name];
-  // The end of this process also ends a stream, which releases the stream's claim.
-  const release = claim.endsWithStream ? ["true"] : [...context.program, ...words, "true"];
+  const release = [...context.program, ...words, "true"];
   const guard = killCommandOnExit(child.target, release);
   const endReaping = reapOrphans(guard === null ? [child.pid] : [child.pid, guard.pid]);
   let isTerminated = false;

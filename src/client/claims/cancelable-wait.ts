@@ -2,7 +2,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 
-/** Maximum milliseconds for which a canceled request stays open. Only an older release, or a node that hangs, needs them all. */
+/** Maximum milliseconds for which a canceled request stays open. Only a node that hangs needs them all. */
 export const CANCELED_OPEN_MS = 1_000;
 
 /**
@@ -19,8 +19,8 @@ export class CancelableWait implements Disposable {
     if (canceled.aborted) abort();
     this.#unfollow = onAbort(canceled, () => {
       this.#timer = clock.schedule(CANCELED_OPEN_MS, abort);
-      // After a failure, as at a node of an older release, the timer ends the request. A timeout also moves the client
-      // to its next address, which the aborted request would not.
+      // After a failure, the timer ends the request. A timeout also moves the client to its next address,
+      // which the aborted request would not.
       client.cancelWait({ waitId }, { timeoutMs: CANCELED_OPEN_MS }).catch(() => {});
     });
   }

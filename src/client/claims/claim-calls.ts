@@ -1,7 +1,7 @@
 import type { Message } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
-import { HedgerowError } from "../../errors.ts";
+import type { HedgerowError } from "../../errors.ts";
 import type {
   AcquireLockResponse,
   AcquireSemaphoreResponse,
@@ -13,7 +13,6 @@ import type { SharedRenewals } from "../lease/claim-lease.ts";
 import type { GrantResponse } from "../lease/client-claim.ts";
 import type { Renewer } from "../lease/renewer.ts";
 import type { ClaimRenewal } from "./claim-renewals.ts";
-import type { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Request for a lock or permit. */
 export interface ClaimRequest {
@@ -54,15 +53,6 @@ export interface ClaimCalls {
   release(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<unknown>;
   /** Releases a grant whose response may be lost. A lock has no such call, since only its token releases it. */
   releaseUnknown?(client: HedgerowClient, hold: string, call: CallOptions): Promise<void>;
-  /**
-   * The request for an older release that grants claims only by streams. The first message is the grant. The end of the
-   * stream on either side releases the claim.
-   */
-  open(
-    client: HedgerowClient,
-    request: Pick<ClaimRequest, "hold" | "wait">,
-    call: CallOptions,
-  ): AsyncIterable<GrantResponse>;
 }
 
 export function lockCalls(lock: { name: string; leaseMs: number; label: string }): ClaimCalls {
@@ -80,27 +70,15 @@ export function lockCalls(lock: { name: string; leaseMs: number; label: string }
       (await client.acquireLock({ name, leaseMs, label, token: id }, asRenewal(call))).lease,
     renewalOf: ({ id }) => ({ request: { locks: [{ name, leaseMs, token: id }] } }),
     release: (client, { id }, call) => client.releaseLock({ name, token: id }, call),
-    async *open(client, request, call) {
-      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
-        yield { id: token, lease };
-    },
   };
 }
 
 /** With an empty `owner` the node creates a name. */
-export function permitCalls(
-  permit: { name: string; limit: number; owner: string },
-  releases: OlderReleaseCheck,
-): ClaimCalls {
+export function permitCalls(permit: { name: string; limit: number; owner: string }): ClaimCalls {
   const { name, limit } = permit;
-  /** Whether a request was sent to a node that knows holds. Another would release any permit of the owner. */
-  let hasAsked = false;
   return {
     kind: "permit",
     async acquire(client, request, call) {
-      if (permit.owner !== "" && (await releases.isOldestRelease(client, call)))
-        throw new HedgerowError("not_supported", "the node does not know holds");
-      hasAsked = true;
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
     },
@@ -112,11 +90,7 @@ export function permitCalls(
       client.releaseSemaphore({ name, owner: id, hold }, call),
     async releaseUnknown(client, hold, call) {
       const { owner } = permit;
-      if (hasAsked && owner !== "") await client.releaseSemaphore({ name, owner, hold }, call);
-    },
-    async *open(client, request, call) {
-      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
-        yield { id: owner, lease };
+      if (owner !== "") await client.releaseSemaphore({ name, owner, hold }, call);
     },
   };
 }
@@ -141,15 +115,13 @@ export interface ClaimClients {
   readonly renewer: Renewer;
   /** Default: each claim makes its own calls. */
   readonly sharedRenewals?: SharedRenewals<ClaimRenewal> | undefined;
-  /** Returns a client like `holding` for only the node that `acquiring` has called last. */
-  lastNode(): HedgerowClient;
   /** Called before an acquisition is repeated after a failure. */
   onRetry(error: HedgerowError): void;
 }
 
 /** Milliseconds after the end of the wait within which a node must respond. It may still have to reach its leader and database. */
 export const RESPONSE_MS = 5_000;
-/** Maximum `wait` of a stream and `waited` of a request, in milliseconds: 24 days, the longest delay of a timer. */
+/** Maximum `wait` and `waited` of a request, in milliseconds: 24 days, the longest delay of a timer. */
 const MAX_DURATION_MS = 24 * 86_400_000;
 
 export function durationOf(ms: number) {

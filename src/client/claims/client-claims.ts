@@ -23,7 +23,6 @@ import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./cl
 import type { ClientClaim } from "../lease/client-claim.ts";
 import { rejectAfterTick } from "../../runtime/reject-after-tick.ts";
 import { acquireClaim } from "./acquire-claim.ts";
-import { OlderReleaseCheck } from "./older-release-check.ts";
 
 /** Milliseconds for which a wait outlasts its timeout, since the node's response may be on its way. */
 const DEADLINE_GRACE_MS = 250;
@@ -63,11 +62,9 @@ export class ClientClaims {
   readonly #stopped = new AbortController();
   /** Default owner of the permits of `acquire` and `tryAcquire`. */
   readonly #owner: string;
-  readonly #releases: OlderReleaseCheck;
 
   constructor(private readonly options: ClientClaimsOptions) {
     this.#owner = options.newOwner();
-    this.#releases = new OlderReleaseCheck(options.runtime.clock);
   }
 
   /** Throws `invalid_argument` or `too_large`. */
@@ -91,7 +88,7 @@ export class ClientClaims {
     const what = `semaphore ${JSON.stringify(name)}`;
     const take = (how: "acquire" | "tryAcquire") => async (call?: api.PermitOptions) => {
       checkArguments(how, {}, call, OPTIONS_OF.acquirePermit);
-      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner }, this.#releases);
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner });
       const claim = await this.#acquire(
         how,
         { what, queue: `${what} ${limit}`, calls },

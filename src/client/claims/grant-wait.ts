@@ -18,7 +18,6 @@ import {
   RESPONSE_MS,
 } from "./claim-calls.ts";
 import type { Grant } from "../lease/client-claim.ts";
-import { grantByStream, OLDER_RELEASE_REFUSALS } from "./older-releases.ts";
 
 /** Maximum wait of one call, in milliseconds. Proxies end requests that are quiet for longer. */
 const LONGEST_WAIT_MS = 8_000;
@@ -58,7 +57,7 @@ interface WaitCall {
   /** Milliseconds that were left of the whole wait when the call began. */
   readonly leftMs: number;
   /** Milliseconds for which the node may keep the call waiting. The last call has all of `leftMs`. */
-  waitMs: number;
+  readonly waitMs: number;
 }
 
 /** A wait for a lock or permit. It repeats its call until a node grants the claim, or the caller's time is over. */
@@ -124,13 +123,7 @@ export class GrantWait {
       waitedMs: waitedMs + this.#clock.now() - this.since,
       signal,
     };
-    try {
-      return await grantByCall(clients, calls, wait, onUnreleased);
-    } catch (error) {
-      if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS)) throw error;
-      call.waitMs = call.leftMs; // one stream lasts for the whole wait
-      return await grantByStream(clients, calls, call.waitMs, signal);
-    }
+    return await grantByCall(clients, calls, wait, onUnreleased);
   }
 
   /** Records what the error shows of the nodes and of the owner's permit. Returns whether another call follows. */
@@ -201,8 +194,8 @@ function hasNodeResponded(error: HedgerowError): boolean {
 
 /**
  * Whether the wait goes on after this error. After a broken call the claim may seem taken until its node notices. That
- * node then withdraws the call's `hold`. If the client has repeated the call at a node of an older release, that node
- * responds with `canceled`, and only a call with a new `hold` gets a permit.
+ * node then withdraws the call's `hold`. A call with that `hold` may end with `canceled`, and only a call with a new
+ * `hold` then gets a permit.
  */
 function isTemporary(error: HedgerowError): boolean {
   if (error.retryDelayMs === NEVER_MS) return false;

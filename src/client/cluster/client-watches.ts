@@ -28,7 +28,6 @@ import type { HedgerowClient } from "../api.ts";
 import { clientOf } from "../client.ts";
 import type { Calls } from "../transport/calls.ts";
 import { withFix } from "../transport/connection.ts";
-import { RequestChecker } from "../transport/request-checker.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import { StreamFreshness } from "../transport/stream-freshness.ts";
 import type { WatchLogOptions } from "../transport/watch-log.ts";
@@ -252,7 +251,7 @@ export class ClientWatches {
 }
 
 function watchingClient(calls: Calls): HedgerowClient {
-  return clientOf(calls, calls.runtime.clock, new RequestChecker(null));
+  return clientOf(calls, calls.runtime.clock);
 }
 
 /** One code for all failures to reach a node, since a mirror reports each code. */

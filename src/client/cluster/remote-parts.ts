@@ -31,7 +31,6 @@ import { ClientFeeds } from "../transport/feed/client-feeds.ts";
 import type { HttpClient } from "../transport/http-client.ts";
 import { NodeAddresses } from "../transport/node-addresses.ts";
 import { TopicPublisher } from "../transport/topic-publisher.ts";
-import { RequestChecker } from "../transport/request-checker.ts";
 import { type TransferCalls, transferCallsOf } from "../transport/transfer-calls.ts";
 import { ClientKeys } from "./client-keys.ts";
 import { ClientMessages } from "./client-messages.ts";
@@ -114,10 +113,9 @@ export function createRemoteParts(
   const addresses = new NodeAddresses(urls, http?.reconnect);
   const feeds = new ClientFeeds({ clock, logger, addresses, timeoutMs });
   const calls = new Calls({ ...checked, http: send }, runtime, shutdown, { addresses, feeds });
-  const checker = new RequestChecker(null);
-  const client = clientOf(calls, clock, checker);
+  const client = clientOf(calls, clock);
   const clientWith = (changed: Partial<CheckedClientOptions>) =>
-    clientOf(calls.with(changed), clock, checker);
+    clientOf(calls.with(changed), clock);
   // Renewals and releases must not outlast their timeout.
   const holding = clientWith({ graceMs: 0 });
   const renewer = new Renewer(clock, random, addresses);
@@ -135,7 +133,6 @@ export function createRemoteParts(
     sharedRenewals: checked.shareRequests ? claimRenewals(calls) : undefined,
     trying: client,
     acquiring: clientWith({ retries: urls.length - 1 }),
-    lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
     newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
     label: worker,
     onRetry(error) {

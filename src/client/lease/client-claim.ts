@@ -16,8 +16,6 @@ export interface Grant extends LeaseGrant {
   /** Fencing token of a lock, or owner of a permit. */
   readonly id: string;
   release(call: CallOptions): Promise<unknown>;
-  /** For a claim of a stream: resolves with the reason when the claim is lost before its lease is over. */
-  readonly lost?: Promise<HedgerowError>;
 }
 
 /** A node's response to a successful acquisition. */
@@ -36,8 +34,6 @@ export interface ClientClaimOptions {
 export class ClientClaim extends HeldClaim {
   /** Fencing token of a lock, or owner of a permit. */
   readonly id: string;
-  /** Whether the claim ends with a stream, and so with this process. */
-  readonly endsWithStream: boolean;
   readonly #lease: ClaimLease;
   readonly #grant: Grant;
   readonly #options: ClientClaimOptions;
@@ -49,11 +45,9 @@ export class ClientClaim extends HeldClaim {
   private constructor(clock: Clock, options: ClientClaimOptions, grant: Grant) {
     super(options.what, () => this.#release());
     this.id = grant.id;
-    this.endsWithStream = grant.lost !== undefined;
     this.#grant = grant;
     this.#options = options;
     this.#lease = new ClaimLease(clock, grant, (error) => this.expire(error));
-    void grant.lost?.then((error) => this.#loseBy(error));
   }
 
   /**

@@ -60,7 +60,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   acquireSemaphore: "idempotent",
   releaseSemaphore: "idempotent",
   cancelWait: "idempotent",
-  // A retry with the same acquisition id gets the same attempt. At an older node, that attempt counts as crashed.
+  // A retry with the same acquisition id gets the same attempt.
   acquireRun: "idempotent",
   awaitRuns: "read",
   renewRun: "idempotent",
@@ -128,7 +128,6 @@ const NEVER_DUPLICATED: ReadonlySet<string> = new Set<Method>([
   "awaitRuns",
   "renewRun",
   "renewRuns",
-  "keepHold",
   "attach",
   "finishDeliveries",
   "detach",
@@ -219,8 +218,6 @@ export function isWrite({ parent, localName }: DescMethod): boolean {
 
 /** Whether an attempt that the caller interrupts may have an effect that lasts. An interrupted acquisition has none. */
 export function hasLastingEffect(method: DescMethod, idempotency: Idempotency): boolean {
-  const { holdLock, holdSemaphore } = HedgerowService.method;
-  if (method === holdLock || method === holdSemaphore) return false;
   return idempotency === "at most once" || isWrite(method);
 }
 

@@ -23,8 +23,6 @@ const outageOf = (stream: string, ...methods: Method[]): Step[] => [
   { passMs: 15_000 },
 ];
 
-/** After a refusal, the TypeScript client tries the calls of the oldest release. */
-const HOLDS: readonly Method[] = ["HoldLock", "HoldSemaphore"];
 const RESUMED: RequestStep = { request: "WatchLog", with: { fromId: "v1" }, respond: version(2) };
 const FEED_OPENS: Step = { request: "WatchFeed", respond: "served" };
 const NO_FEEDS: Step = { whenever: "WatchFeed", respond: { error: "not_supported" } };
@@ -105,7 +103,7 @@ export const DROPPED_ROUTES: readonly Case[] = [
     {
       name: `once a node has responded, the wait for a ${kind} outlasts a proxy's 404`,
       steps: [
-        [...noRouteFor(acquire, ...HOLDS), { call: kind, name: "orders" }],
+        [...noRouteFor(acquire), { call: kind, name: "orders" }],
         [{ request: acquire, respond: { error: "not_acquired" } }, { passMs: 15_000 }],
         [{ request: acquire, with: wanted, respond: granted }, { returns }],
       ],
@@ -113,7 +111,7 @@ export const DROPPED_ROUTES: readonly Case[] = [
     {
       name: `at a wrong URL, the wait for a ${kind} fails at once`,
       steps: [
-        [...noRouteFor(acquire, ...HOLDS), { call: kind, name: "orders" }],
+        [...noRouteFor(acquire), { call: kind, name: "orders" }],
         { fails: "not_found", afterMs: 0 },
       ],
     },

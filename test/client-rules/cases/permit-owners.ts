@@ -1,6 +1,6 @@
 // The owners of permits, and work under a permit: "Acquiring a lock or permit" and "Counting a lease" of src/client/lease/DESIGN.md.
 import type { Case, Step } from "../case.ts";
-import { DONE, STATUS } from "./responses.ts";
+import { DONE } from "./responses.ts";
 
 const name = "exports";
 
@@ -14,22 +14,12 @@ function released(owner: string, afterMs: number): Step {
   return { request: "ReleaseSemaphore", with: { name, owner }, afterMs, respond: DONE };
 }
 
-const ALL_NAME_THEIR_RELEASE: Step = {
-  whenever: "Status",
-  respond: { message: { ...STATUS.message, members: [{ name: "node", release: "0.5.0" }] } },
-};
-
-/** From now on a client that waits for `Status` gets no permit in time. */
-const NO_STATUS: Step = { whenever: "Status", respond: "nothing" };
-
 export const PERMIT_OWNERS: readonly Case[] = [
   {
     name: "each permit around work has its own owner, and is released when its work returns",
     steps: [
-      ALL_NAME_THEIR_RELEASE,
       { call: "withPermit", name, lingerMs: 1_000, as: "first" },
       [granted("$first"), { notices: "working" }],
-      NO_STATUS,
       { call: "withPermit", name, lingerMs: 3_000, as: "second" },
       [granted("$second"), { notices: "working" }],
       [released("$first", 1_000), { returns: null, of: "first" }],
@@ -57,15 +47,11 @@ export const PERMIT_OWNERS: readonly Case[] = [
     ],
   },
   {
-    name: "if all members name their release, a permit with a named owner needs no Status for the next 10 s",
+    name: "a permit with a named owner needs no other request",
     steps: [
-      ALL_NAME_THEIR_RELEASE,
+      { whenever: "Status", respond: "nothing" },
       { call: "permit", name, owner: "ada" },
       [granted("ada"), { returns: "ada" }],
-      [{ call: "release", name }, released("ada", 0), { returns: null }],
-      [NO_STATUS, { passMs: 9_900 }],
-      { call: "permit", name, owner: "bob" },
-      [granted("bob"), { returns: "bob" }],
     ],
   },
 ];

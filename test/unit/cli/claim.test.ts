@@ -52,9 +52,6 @@ async function hold(
     acquire: (_, request) => acquire(++calls, request, context.runtime.clock),
     renew,
     release: async () => {},
-    open: () => {
-      throw new Error("only for older nodes");
-    },
   });
   return { code, stderr: kit.written.stderr, calls };
 }
@@ -69,7 +66,7 @@ test("an owner waits for its permit of an earlier run", async () => {
   expect(ended).toEqual({ code: 0, stderr: "", calls: 3 });
 });
 
-test("a permit that was withdrawn at an older node is requested again", async () => {
+test("a permit that was withdrawn is requested again", async () => {
   const ended = await hold(10_000, async (call) => {
     if (call === 1) throw new HedgerowError("canceled", "the permit was released meanwhile");
     return claim;

@@ -64,11 +64,3 @@ test("a spillWrite ends after a request: outcome_unknown", async () => {
   }
   await expectCode(client.spillWrite(requests(), { signal: lock.signal }), "outcome_unknown");
 });
-
-test("a stream that holds a lock ends: claim_lost", async () => {
-  const lock = new AbortController();
-  const hold = client.holdLock({ name: "inner" }, { signal: lock.signal })[Symbol.asyncIterator]();
-  await hold.next();
-  lock.abort(lost);
-  await expectCode(hold.next(), "claim_lost");
-});

@@ -1,19 +1,14 @@
 """Support for nodes of older releases."""
 
-import math
 import re
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
 from ._errors import HedgerowError
-from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._runtime.clock import now
 
 UNTIMED_FRESHNESS = 11
 """Seconds for which a watch's response without `elapsed` is fresh. Its node sends a heartbeat after 8 idle seconds."""
 
-_HOLD_SUPPORT_VALIDITY = 10
-"""Seconds for which a `Status` without the oldest release counts. A rollback to that release must be noticed."""
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _UNKNOWN_READ = re.compile("HedgerowService/(Subscribe|SpillFind|SpillFetch) |ActorService/")
 """A node takes an unknown method for a write. These methods only read, so no node that has them refuses them so.
@@ -77,25 +72,3 @@ def missing_erasure_error(error: HedgerowError) -> HedgerowError | None:
         return None
     problem = "erase_actor: the node is of an older release"
     return HedgerowError("not_supported", f"{problem}: update the nodes to 0.9.0 or later")
-
-
-class HoldSupport:
-    """Whether the nodes tell two callers with one owner apart, by the field `hold`.
-
-    A node of the oldest release ignores that field, and gives both callers the same permit. Only `Status` reveals it.
-    """
-
-    def __init__(self) -> None:
-        self._known_until = -math.inf
-
-    @property
-    def is_known(self) -> bool:
-        """Whether a recent `Status` has shown that no member is of the oldest release."""
-        return now() < self._known_until
-
-    def check(self, status: pb.StatusResponse, sent_at: float) -> None:
-        """Raises `not_supported` if the responding node is of the oldest release, which reports no settings."""
-        is_current = status.settings is not None and all(member.release for member in status.members)
-        self._known_until = sent_at + _HOLD_SUPPORT_VALIDITY if is_current else -math.inf
-        if status.settings is None:
-            raise HedgerowError("not_supported", "the node cannot tell callers with one owner apart: update it")

@@ -17,7 +17,7 @@ async def cancel_wait(calls: Calls, wait_id: str, request: asyncio.Task[Response
     """Asks the node to respond to `request` at once, and returns that response. Raises its error, or TimeoutError."""
 
     async def send() -> None:
-        with suppress(HedgerowError):  # as at a node of an older release; the request then times out
+        with suppress(HedgerowError):  # the request then times out
             await calls.attempt(Service.cancel_wait, pb.CancelWaitRequest(wait_id=wait_id), CANCELED_OPEN)
 
     sending = asyncio.create_task(send())

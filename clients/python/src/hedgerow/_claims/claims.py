@@ -11,7 +11,6 @@ from typing import Any
 from .._arguments import Seconds, seconds_of
 from .._errors import CLIENT_CLOSED, HedgerowError, closed_error
 from .._log import WARNING_INTERVAL, logger
-from .._older import HoldSupport
 from .._runtime.callbacks import WORK_CLOSE_TIMEOUT
 from .._runtime.clock import now
 from .._runtime.program_waits import Until, until_error
@@ -56,7 +55,6 @@ class Claims:
         """The lock or semaphore of each request that was canceled within `_CANCELED_QUEUED`, or awaits its release."""
         self._queues = weakref.WeakValueDictionary[str, asyncio.Lock]()
         self._warned_at = -math.inf
-        self._hold_support = HoldSupport()
 
     async def lock(
         self, name: str, lease: Seconds, label: str | None, timeout: Seconds | None, until: Until = None
@@ -64,7 +62,7 @@ class Claims:
         return await self._acquire(LockRequests(self._calls, name, lease, label), timeout, until)
 
     async def permit(self, name: str, limit: int, owner: str | None, timeout: Seconds | None, until: Until) -> Claim:
-        requests = PermitRequests(self._calls, self._hold_support, name, limit, owner)
+        requests = PermitRequests(self._calls, name, limit, owner)
         return await self._acquire(requests, timeout, until)
 
     async def release(self, claim: Claim) -> None:

@@ -9,8 +9,6 @@ from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_count, check_text, seconds_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._older import HoldSupport
-from .._runtime.clock import now
 from .._transport.calls import MAX_DURATION, Calls
 from .._transport.connection import Connection
 from .._transport.service import Service
@@ -64,27 +62,21 @@ class LockRequests:
 class PermitRequests:
     """Without an `owner` each permit gets a new one, since each thread or task needs its own permit."""
 
-    def __init__(self, calls: Calls, hold_support: HoldSupport, name: str, limit: int, owner: str | None) -> None:
+    def __init__(self, calls: Calls, name: str, limit: int, owner: str | None) -> None:
         check_text(name=name, owner="-" if owner is None else owner)
         check_count(1, limit=limit)
         self.what = f"semaphore {name!r} of {limit}"
         self.fence_name: str | None = None
         """A permit is no fence."""
         self._calls = calls
-        self._hold_support = hold_support
         self._name = name
         self._limit = limit
         self._owner = owner
-        self._has_asked = False
-        """Whether a request was sent to a node that knows holds. Another would release any permit of the owner."""
 
     async def request_grant(self, call: WaitCall) -> Grant:
         """As for a lock. `hold` names the permit, also in its renewals and its release."""
         calls, name, limit, hold = self._calls, self._name, self._limit, call.hold
-        if self._owner is not None and not self._hold_support.is_known:
-            sent_at = now()
-            self._hold_support.check(await calls.attempt(Service.status, pb.StatusRequest(), RESPONSE_TIMEOUT), sent_at)
-        self._has_asked, owner = True, self._owner_of(hold)
+        owner = self._owner_of(hold)
         request = pb.AcquireSemaphoreRequest(
             name=name,
             limit=limit,
@@ -102,9 +94,8 @@ class PermitRequests:
 
     async def release(self, hold: str, timeout: float) -> None:
         """Needs no response of the acquisition, unlike the release of a lock."""
-        if self._has_asked:
-            request = pb.ReleaseSemaphoreRequest(name=self._name, owner=self._owner_of(hold), hold=hold)
-            await self._calls.call(Service.release_semaphore, request, "idempotent", timeout)
+        request = pb.ReleaseSemaphoreRequest(name=self._name, owner=self._owner_of(hold), hold=hold)
+        await self._calls.call(Service.release_semaphore, request, "idempotent", timeout)
 
     def _owner_of(self, hold: str) -> str:
         return self._owner or f"{worker_name()}/{hold}"

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createClient } from "../../../src/client/index.ts";
 import { type ServedCluster, startServedCluster } from "../../kit/http/served-cluster.ts";
 import { failureOf, httpServer } from "./client-kit.ts";
@@ -26,6 +26,8 @@ const REFUSED: [string, (client: Untyped) => Promise<unknown>][] = [
   ["list: the request is a string: give an object with prefix", (c) => c.list("flags/")],
   ['has no field "key"', (c) => Array.fromAsync(c.watchPrefix({ key: "k" }))],
   ["put: value is an object: give a string", (c) => c.put({ key: "k", value: { a: 1 } })],
+  ["put: value is a number: give a string", (c) => c.put({ key: "k", value: 5 })],
+  ['put: the request has no field "ttl": use transact', (c) => c.put({ ...put, ttl: "1s" })],
   ["send: data is a string: give a Uint8Array", (c) => c.send({ data: "hello" })],
   ["invalid uint32: -1", (c) => c.acquireLock({ name: "l", leaseMs: -1 })],
   ["headers are invalid", (c) => c.put(put, { headers: { a: "b\nc" } })],
@@ -51,16 +53,4 @@ test("a faulty message in a stream of requests fails the call with invalid_argum
     code: "invalid_argument",
     message: expect.stringContaining("records[] is a string"),
   });
-});
-
-test("a released method with an unknown field or a convertible value works, and warns once", async () => {
-  using warn = spyOn(console, "warn").mockImplementation(() => {});
-  const client: Untyped = createClient({ addresses: cluster.leader.url });
-  for (const value of [4, 5]) await client.put({ key: "lenient", value, ttl: "1s" });
-  const { entries } = await client.get({ key: "lenient", limit: 1, pageToken: undefined });
-  expect(entries).toMatchObject([{ value: "5" }]);
-  expect(warn.mock.calls).toEqual([
-    ["hedgerow: put: value is a number: give a string"],
-    ['hedgerow: put: the request has no field "ttl": use transact'],
-  ]);
 });

@@ -67,6 +67,8 @@ export interface GossipRpcOptions {
   readonly onMerged: () => void;
   /** Called when this node learns that others have held it suspect or dead. */
   readonly onAccused?: (() => void) | undefined;
+  /** Called before a node that knows no other member joins through this one. Throws to refuse it. */
+  readonly checkJoiner?: ((joiner: MemberRecord) => void) | undefined;
   /** Called when this node's settings differ from the cluster's. The node must stop. */
   readonly onFatal: (error: HedgerowError) => void;
 }
@@ -180,6 +182,7 @@ export class GossipRpc {
     const joiner = senderOf(request.self);
     const list = parsed(request.members, fromWire);
     const theirs = parsed(request.notices, noticeFromWire);
+    if (list.length <= 1) this.options.checkJoiner?.(joiner);
     const namesake = table.find(joiner.name);
     if (namesake !== undefined && isPresent(namesake) && namesake.address !== joiner.address) {
       stats.events.node_conflict++;

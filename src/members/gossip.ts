@@ -87,6 +87,7 @@ export class Gossip {
       stats,
       onMerged: () => this.#onTableChange(),
       onAccused: options.onAccused,
+      checkJoiner: options.checkJoiner,
       onFatal,
     });
     const { sync, ping, pingIndirect } = GossipService.method;

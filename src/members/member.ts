@@ -18,18 +18,15 @@ export interface MemberRecord {
   readonly state: PeerState;
   /** Names of members that could not reach this one. Only for suspect and dead members. */
   readonly accusers?: readonly string[];
-  /**
-   * Release that the member runs. The older release 0.1.0 (3ca1cb9) does not send it, and drops it when it forwards a
-   * record.
-   */
+  /** Release that the member runs. The first release sends none. */
   readonly release?: string | undefined;
-  /** Set if the member never leads. Older releases drop the field when they forward a record. */
+  /** Set if the member never leads. */
   readonly passive?: true | undefined;
-  /** Set while the member runs with `--attach`, and no process offers to lead there. Older releases drop it, too. */
+  /** Set while the member runs with `--attach`, and no process offers to lead there. */
   readonly lacksProcess?: true | undefined;
-  /** A bit for each kind of the user's message handlers that the member has had. Older releases drop them, too. */
+  /** A bit for each kind of the user's message handlers that the member has had. */
   readonly handlers?: number | undefined;
-  /** Set in the leave message of a process through which nothing was published. Older releases drop it, too. */
+  /** Set in the leave message of a process through which nothing was published. */
   readonly publishedNothing?: true | undefined;
 }
 

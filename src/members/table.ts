@@ -12,13 +12,11 @@ import {
   supersedes,
 } from "./member.ts";
 import { GossipQueue } from "./gossip-queue.ts";
-import { withDroppedFields } from "./older-records.ts";
 import { SortedNames } from "./peer-selection.ts";
 import { type GossipTiming, MAX_MEMBERS, retransmits, suspicionMs } from "./timing.ts";
 
 interface Known {
-  /** Replaced in place only to add the fields that an older release has dropped. */
-  record: MemberRecord;
+  readonly record: MemberRecord;
   /** Time of the last change of liveness, by this node's clock in milliseconds. */
   since: number;
   /** Whether another node has already waited the full time for this suspect. Only the minimum time is left then. */
@@ -144,7 +142,6 @@ export class MemberTable {
   /** Merges a record. Returns whether it was new. Refutes a wrong record about this node. */
   merge(received: MemberRecord, now: number, source: RecordSource = "update"): boolean {
     if (received.name === this.#self.name) return this.#mergeOwn(received, now, source);
-    this.#completeRecord(received);
     const known = this.find(received.name);
     if (known !== undefined && this.#addsNothing(received, known)) return false;
     if (known !== undefined && isNamesake(received, known)) return false;
@@ -286,18 +283,6 @@ export class MemberTable {
     return this.#changes.take(() => this.all());
   }
 
-  /**
-   * Completes the stored record with fields that an older release has dropped, and that the member itself sends later.
-   */
-  #completeRecord(received: MemberRecord): void {
-    const known = this.#known.get(received.name);
-    if (known?.record.incarnation !== received.incarnation) return;
-    const completed = withDroppedFields(known.record, received);
-    if (completed === known.record) return;
-    known.record = completed;
-    this.#present = null;
-  }
-
   #isRefuted(received: MemberRecord): boolean {
     if (!isAccused(received)) return false;
     const known = this.find(received.name);
@@ -325,9 +310,7 @@ export class MemberTable {
       ?.filter((name) => name !== received.name && this.has(name))
       .slice(0, this.timing.confirmations + 1);
     const known = this.#known.get(received.name);
-    const isSameProcess = known?.record.incarnation === received.incarnation;
-    const whole = isSameProcess ? withDroppedFields(received, known.record) : received;
-    const heard = accusers === undefined ? whole : { ...whole, accusers };
+    const heard = accusers === undefined ? received : { ...received, accusers };
     if (received.liveness !== Liveness.DEAD || known === undefined || !isPresent(known.record)) {
       return heard;
     }

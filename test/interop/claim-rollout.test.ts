@@ -1,17 +1,17 @@
 // A client whose claims are renewed in groups, behind one address, while all nodes change their release.
 import { expect, test } from "bun:test";
 import { connect } from "../../src/client/node.ts";
-import { RELEASE_FAB46E51 } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { BINARY } from "../process/processes.ts";
 import { BalancedCluster } from "./balanced-cluster.ts";
 
 const NAMES = Array.from({ length: 100 }, (_, i) => `customer-${i}`);
 const LEASE_SECONDS = 20;
-const OLDER = await RELEASE_FAB46E51.binary();
+const OLDER = await LAST_RELEASE.binary();
 
 test.each([
-  ["a rollback to 0.9.0", BINARY, OLDER],
-  ["an update from 0.9.0", OLDER, BINARY],
+  ["a rollback to the last release", BINARY, OLDER],
+  ["an update from the last release", OLDER, BINARY],
 ])(
   "%s loses none of a client's 200 locks and permits",
   async (_, before, after) => {

@@ -5,9 +5,8 @@ import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { LONG } from "../kit/long.ts";
 import { untilConclusive } from "../kit/real-time.ts";
-import { type Release, RELEASE_30618175, RELEASE_FAB46E51 } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { seeds } from "../kit/seeds.ts";
-import { freePlaces, type Place } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -60,15 +59,13 @@ async function runFaults(scene: InboxScene, load: InboxLoad): Promise<void> {
   for (const [name, fault] of ofDatabase) await run(name, fault);
 }
 
-/** A pod of an older release: its node, and service.mjs with its client. */
-async function olderPod(
-  release: Release,
-): Promise<Required<Pick<PodOptions, "binary" | "command">>> {
+/** A pod of the last release: its node, and service.mjs with its client. */
+async function olderPod(): Promise<Required<Pick<PodOptions, "binary" | "command">>> {
   const folder = await temporaryFolder();
-  await release.extract(folder, "clients/node");
+  await LAST_RELEASE.extract(folder, "clients/node");
   const service = join(folder, "service.mjs");
   await Bun.write(service, Bun.file(SERVICE_FILE));
-  return { binary: await release.binary(), command: ["node", service] };
+  return { binary: await LAST_RELEASE.binary(), command: ["node", service] };
 }
 
 /** Replaces one pod after another. The leader goes last, so it commits for owners of the other release. */
@@ -121,9 +118,9 @@ POSTGRES.describe(
     }
 
     test(
-      "through a rollout from 0.10.0 on that release's inbox, and a rollback",
+      "through a rollout from the last release on that release's inbox, and a rollback",
       async () => {
-        const older = await olderPod(RELEASE_30618175);
+        const older = await olderPod();
         const scene = await InboxScene.start({ creator: older.binary, inboxCreator: older.binary });
         await Promise.all(Array.from({ length: LONG ? 3 : 2 }, () => scene.addPod(older)));
         {
@@ -131,52 +128,6 @@ POSTGRES.describe(
           await rollOut(scene, load, {});
           if (LONG) await runFaults(scene, load);
           await rollOut(scene, load, older);
-        }
-        await expectPromiseKept(scene);
-      },
-      TIMEOUT_MS,
-    );
-
-    if (!LONG) return;
-    test.each(["0.10.0", "this release"])(
-      "beside each other, owners of 0.10.0 and of this release get their calls from a drainer of %s",
-      async (drainer) => {
-        const older = await olderPod(RELEASE_30618175);
-        const scene = await InboxScene.start({ creator: older.binary, inboxCreator: older.binary });
-        const places = freePlaces(3).sort((a, b) => (a.peer < b.peer ? -1 : 1));
-        const releases = drainer === "0.10.0" ? [older, {}, {}] : [{}, older, {}];
-        const [first] = await Promise.all(
-          releases.map((pod, n) => scene.addPod({ ...pod, place: places[n] as Place })),
-        );
-        await scene.group.until(
-          "the first pod drains",
-          async () => (await scene.drainer()) === first,
-        );
-        {
-          await using load = new InboxLoad(scene.team, new Prng(SEED));
-          await load.burst(ROLLOUT_BURST);
-        }
-        expect((await scene.finish()).violations, scene.group.report).toEqual([]);
-      },
-      TIMEOUT_MS,
-    );
-
-    test(
-      "through a rollout from 0.9.0, a rollback, and a second rollout",
-      async () => {
-        const older = await olderPod(RELEASE_FAB46E51);
-        const scene = await InboxScene.start({ creator: older.binary });
-        await Promise.all([older, older, older].map((pod) => scene.addPod(pod)));
-        {
-          await using load = new InboxLoad(scene.team, new Prng(SEED));
-          await rollOut(scene, load, {});
-          await runFaults(scene, load);
-          await rollOut(scene, load, older);
-          await load.burst(ROLLOUT_BURST);
-          expect(await scene.countWaiting(), "calls wait under 0.9.0").toBeGreaterThanOrEqual(
-            ROLLOUT_BURST,
-          );
-          await rollOut(scene, load, {});
         }
         await expectPromiseKept(scene);
       },

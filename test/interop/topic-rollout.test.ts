@@ -2,14 +2,14 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
 import { conclusively } from "../kit/real-time.ts";
-import { RELEASE_FAB46E51 } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { StallMeter } from "../kit/stall-meter.ts";
 import { until } from "../kit/wait.ts";
 import { LINK_STALL_MS } from "../process/processes.ts";
 import { BalancedCluster, type BalancedClusterOptions } from "./balanced-cluster.ts";
 import { eventsOf } from "./client-trial/checks.ts";
 import { DriverProcess, proxiesBefore } from "./client-trial/driver-process.ts";
-import { BEFORE_HAND_OVERS, DRIVERS, WITHOUT_HAND_OVER } from "./client-trial/drivers.ts";
+import { DRIVERS, WITHOUT_HAND_OVER } from "./client-trial/drivers.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { TopicTraffic } from "./client-trial/topic-traffic.ts";
 
@@ -25,7 +25,6 @@ setDefaultTimeout(TIMEOUT_MS);
 const commandOf = preparedDrivers<string>({
   ...DRIVERS,
   control: WITHOUT_HAND_OVER,
-  ...(LONG && { "0.9.0": BEFORE_HAND_OVERS }),
 });
 
 interface Rollout extends BalancedClusterOptions {
@@ -123,13 +122,11 @@ test("control: if a client only subscribes again at the next node, a lost messag
 });
 
 if (LONG) {
-  test.each<[string, (binary: string) => Rollout]>([
-    ["an update from 0.9.0", (binary) => ({ binary })],
-    ["a rollback to 0.9.0", (newBinary) => ({ newBinary })],
-    ["a rollout under a client of 0.9.0", () => ({ drivers: ["0.9.0"] })],
-  ])("in %s, subscriptions continue, and each loss has its gap", async (_, rolloutWith) => {
-    const { violations, counts } = await runRollout(rolloutWith(await RELEASE_FAB46E51.binary()));
-    expect(violations).toEqual([]);
-    expect(counts.gaps).toBeGreaterThan(0);
-  });
+  test.each(["binary", "newBinary"] as const)(
+    "with the last release as the rollout's %s, subscriptions continue, and no message is lost without a gap",
+    async (field) => {
+      const { violations } = await runRollout({ [field]: await LAST_RELEASE.binary() });
+      expect(violations).toEqual([]);
+    },
+  );
 }

@@ -114,7 +114,6 @@ export const RELEASES = [...RELEASES_WITHOUT_BATCHES, ...RELEASES_WITH_BATCHES];
 export const RELEASES_WITH_CLIENTS = [RELEASE_57A2479A, ...RELEASES_WITH_BATCHES];
 /** The releases whose nodes run beside today's nodes and clients. CI has only the last release. */
 export const RELEASES_TO_RUN = LONG ? RELEASES : [LAST_RELEASE];
-export const RELEASES_WITH_BATCHES_TO_RUN = LONG ? RELEASES_WITH_BATCHES : [LAST_RELEASE];
 
 /** The lock file, and the manifests of the installed packages, which may be older. */
 function dependencyTexts(): string[] {

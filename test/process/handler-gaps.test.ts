@@ -5,7 +5,6 @@ import { keyState, silentLogger } from "../../src/index.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_DD91C41B } from "../kit/released.ts";
 import { start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
 import { STATE_FLAGS, serviceNode, startService } from "./differing-services.ts";
@@ -89,17 +88,4 @@ test("a rollout of a prefix or a version is only a note, in the library and behi
   expect(await noHandlerError(node, "shows/")).toContain(
     `${program.address} has no handler for the state prefix "shows/", only for "orders/"`,
   );
-});
-
-test("a member of 0.6.0 lacks nothing, since its handlers are unknown", async () => {
-  const folder = await testFolder();
-  const node = await serviceNode(folder);
-  const program = [await RELEASE_DD91C41B.binary()];
-  const older = await serve(folder, ["--attach", ...STATE_FLAGS], program);
-  await Promise.all([startService(folder, node, "orders/"), startService(folder, older, "shows/")]);
-  const status = await until("both processes own keys", async () => {
-    const { stdout } = await run(node, "status", "--json");
-    return stdout.match(/"keys"/g)?.length === 2 && JSON.parse(stdout);
-  });
-  expect(status.handlerGaps).toBeUndefined();
 });

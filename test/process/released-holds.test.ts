@@ -1,9 +1,8 @@
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { PROGRAM } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
-import { RELEASES, RELEASES_TO_RUN } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 
 /** Outlasts a stall. A command holds its claim for longer, which needs renewals. */
@@ -12,17 +11,15 @@ const CLAIM_LEASE_S = 20;
 const NODE_FLAGS = ["--lease", `${(CLAIM_LEASE_S - 2) / 2}s`];
 const HELD = `echo "$HEDGEROW_LOCK_TOKEN$HEDGEROW_SEMAPHORE_OWNER"; sleep ${CLAIM_LEASE_S + 2}`;
 
-test("the commands of each release hold locks and permits at a current node, and current commands at released nodes", async () => {
+test("the commands of the last release hold locks and permits at a current node, and current commands at a released node", async () => {
   const folder = await temporaryFolder();
   const current = await serve(await temporaryFolder(), NODE_FLAGS);
-  const pairs: { name: string; cli: readonly string[]; url: string }[] = [];
-  for (const release of RELEASES) {
-    const released = [process.execPath, await release.extract(join(folder, release.name))];
-    pairs.push({ name: `${release.name}-at-current`, cli: released, url: current.url });
-    if (!RELEASES_TO_RUN.includes(release)) continue;
-    const { url } = await serve(await temporaryFolder(), NODE_FLAGS, released);
-    pairs.push({ name: `current-at-${release.name}`, cli: PROGRAM, url });
-  }
+  const released = [await LAST_RELEASE.binary()];
+  const releasedNode = await serve(await temporaryFolder(), NODE_FLAGS, released);
+  const pairs = [
+    { name: "released-at-current", cli: released, url: current.url },
+    { name: "current-at-released", cli: PROGRAM, url: releasedNode.url },
+  ];
 
   const commands = [];
   for (const { name, cli, url } of pairs) {

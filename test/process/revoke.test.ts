@@ -9,7 +9,7 @@ import { type Process, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
 import { freePort } from "../kit/ports.ts";
-import { RELEASE_104A0BD9 } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { BINARY } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
@@ -20,13 +20,11 @@ const REVOCATIONS = LONG ? 30 : 6;
 const LIMIT_MS = 600_000;
 const PERMITS = 2;
 /**
- * Errors of revocations that do not count: the claim has ended since it was listed, or a pod leads that is paused or of
- * the released version, or the paused pod blocks the store.
+ * Errors of revocations that do not count: the claim has ended since it was listed, or a pod leads that is paused, or the paused pod blocks the store.
  */
 const MISSES = [
   "not_found",
   "conflict",
-  "not_supported",
   "no_leader",
   "timeout",
   "unavailable",
@@ -60,10 +58,7 @@ async function revokeUnderLoad({
   const lease = kind === "lock" || revocations === 0 ? "60s" : LONG ? "4s" : "2s";
   const node = await serve(folder, ["--store", url, "--lease", lease], [BINARY], database.env);
   const client = createClient({ addresses: node.url, timeoutMs: 60_000 });
-  const released = join(
-    dirname(await RELEASE_104A0BD9.extract(join(folder, "released"))),
-    "index.ts",
-  );
+  const released = join(dirname(await LAST_RELEASE.extract(join(folder, "released"))), "index.ts");
   // The emulator has one transaction at a time, and each held lock needs three per lease.
   const lockLeaseMs = store === SPANNER ? 3_000 : 1_000;
   const count = !LONG ? 3 : kind === "lock" ? 6 : 12;
@@ -76,7 +71,7 @@ async function revokeUnderLoad({
       PROGRAM,
     );
   const [pausable, current] = [startPod(LIBRARY), startPod(LIBRARY)];
-  let old = startPod(released);
+  const old = startPod(released);
   const pods = [pausable, current, old];
   running.defer(() => killAll([node.process, ...pods]));
   await Promise.all(pods.map((pod) => pod.waitForOutput(/^address /m)));
@@ -135,13 +130,6 @@ async function revokeUnderLoad({
       }
     }
   };
-  // On a busy machine the node may lose its lease. A released leader revokes no permits.
-  const replaceReleasedLeader = async () => {
-    if ((await client.status({})).leader !== addressOf(old)) return;
-    await killAll([old]);
-    old = startPod(released);
-    pods.push(old);
-  };
   const giveUpAt = Date.now() + LIMIT_MS / 2;
   const repeat = async (work: () => Promise<unknown>, pauseMs: number) => {
     for (; !isDone() && Date.now() < giveUpAt; await Bun.sleep(pauseMs)) await work();
@@ -150,7 +138,6 @@ async function revokeUnderLoad({
     await Promise.all([
       ...names.map((name) => repeat(() => revokeOne(name), 50 * count)),
       repeat(() => client.put({ key: "load", value: "x" }).catch(countMiss), store.pauseMs / 3),
-      repeat(replaceReleasedLeader, 500),
     ]);
     expect(isDone(), JSON.stringify({ hits, misses, log: node.process.stderr.slice(-1_000) })).toBe(
       true,

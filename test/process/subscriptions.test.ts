@@ -6,8 +6,7 @@ import { errorResponse } from "../../src/rpc/errors.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
-import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_32E72245 } from "../kit/released.ts";
+import { serve } from "../kit/cli/serve-kit.ts";
 import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { failureOf, until } from "../kit/wait.ts";
 import { startStateNode } from "../unit/cli/transfer/transfer-kit.ts";
@@ -130,59 +129,4 @@ test("a client retries a call with an id once if its node fails, but not if the 
   expect(await pay("twice", "cut", "cut")).toEqual(["outcome_unknown", 2]);
   expect(await pay("reported", "outcome_unknown")).toEqual(["outcome_unknown", 1]);
   expect(await pay("twice")).toEqual([5, 1]);
-});
-
-test("a node of 0.7.0 refuses names and ids, and keeps both through a rollback", async () => {
-  const folder = await testFolder();
-  const released = [await RELEASE_32E72245.binary()];
-  const stop = async ({ process }: ServedNode) => {
-    process.child.kill("SIGTERM");
-    await process.ended();
-  };
-  const first = await serve(folder, FLAGS);
-  const before = await attach(first.url, SERVICE);
-  atEnd(() => before.close());
-  await before.actor(Subscription, "ann").with({ id: "event-1" }).pay(5);
-  for (const id of ["ann", "bob"]) await before.actor(Subscription, id).start(HOUR_MS);
-  await before.close();
-  await stop(first);
-
-  const older = await serve(folder, FLAGS, released);
-  const refusal = { code: "not_supported", message: expect.stringContaining("update the node") };
-  expect(await failureOf(attach(older.url, SERVICE))).toMatchObject(refusal);
-  const nameless = await attach(older.url, {
-    ...QUIET,
-    actors: [{ ...Subscription, alarms: undefined }],
-  });
-  atEnd(() => nameless.close());
-  const sub = nameless.actor(Subscription, "ann");
-  expect(await failureOf(sub.with({ id: "event-2" }).pay(1))).toMatchObject(refusal);
-  const beside = await serve(folder, ["--attach", "--shards", "3"]); // owns no key, since it has no service
-  await using caller = connect(beside.url, QUIET);
-  expect(
-    await failureOf(caller.actor(Subscription, "ann").with({ id: "event-2" }).pay(1)),
-  ).toMatchObject({
-    code: "not_supported",
-    message: expect.stringContaining("owner is older than 0.8.0"),
-  });
-  expect(await sub.pay(2)).toBe(7);
-  await nameless.actor(Subscription, "bob").remove();
-  for (const { key, value } of (await nameless.list({ prefix: "__timers/" })).entries) {
-    expect(Object.keys(JSON.parse(value))).toEqual(["charge", "renew"]);
-    await nameless.put(key, '{"charge":{"at":1},"renew":{"at":2}}'); // spares the hour
-  }
-  await nameless.close();
-  await stop(older);
-
-  await using after = await attach(beside.url, SERVICE);
-  await until(
-    "the alarms",
-    async () => (await after.list({ prefix: "__timers/" })).entries.length === 0,
-  );
-  expect(await after.actor(Subscription, "ann").with({ id: "event-1" }).pay(5)).toBe(5);
-  expect(await after.actor(Subscription, "ann").state()).toEqual({
-    paid: 7,
-    fired: ["charge", "renew"],
-  });
-  expect(await after.getEntry("subs/bob")).toBeUndefined();
 });

@@ -4,6 +4,7 @@ import type {
   NodeReport,
   ProcessLimits,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isUnsupported, LAST_RELEASE } from "../../members/release-guard.ts";
 import { sharedAddressProblem } from "../../leader/network-problems.ts";
 import { flagName } from "../flag.ts";
 import { failed, passed, type Finding } from "../../observe/finding.ts";
@@ -157,11 +158,14 @@ function checkReleases(nodes: readonly NodeReport[]): Finding {
   const reporting = nodes.filter(({ condition, error }) => condition !== undefined || error !== "");
   const releases = Map.groupBy(reporting, ({ condition }) => condition?.release || "unknown");
   const views = [...releases].map(([release, running]) => `${release} at ${addressesOf(running)}`);
-  if (releases.size === 1) return passed("releases", `${[...releases.keys()].join()} everywhere`);
+  const isMixed = releases.size > 1;
+  if (isMixed && [...releases.keys()].some(isUnsupported))
+    return failed("releases", views.join(", "), `update or stop the nodes before ${LAST_RELEASE}`);
+  if (!isMixed) return passed("releases", `${[...releases.keys()].join()} everywhere`);
   return passed("releases", `warning: ${views.join(", ")}: finish the update`);
 }
 
-/** Warns of nodes that may lead, but lack a handler that others have. Nodes of older releases report no handlers. */
+/** Warns of nodes that may lead, but lack a handler that others have. */
 function checkHandlers(
   responses: readonly NodeResponse[],
   attached: readonly NodeProcesses[],

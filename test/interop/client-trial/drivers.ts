@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
-import { RELEASE_57A2479A, RELEASE_FAB46E51 } from "../../kit/released.ts";
+import { RELEASE_57A2479A } from "../../kit/released.ts";
 import { buildGoProgram, GO_CLIENT } from "../go-kit.ts";
 
 /** Returns the command of a driver, after it has built what that needs. `folder` is empty, for temporary files. */
@@ -114,6 +114,3 @@ export const CONTROL = changedNodeDriver(...FROM_REPLY, ...RESUMING_WRONGLY);
 
 /** The driver for Node, with a client that subscribes at the next node without a position, and reports no gap. */
 export const WITHOUT_HAND_OVER = changedNodeDriver(...DROPPING_TOKENS);
-
-/** The driver for Python with asyncio, with the last client that knows no resume tokens. */
-export const BEFORE_HAND_OVERS = onReleasedPython("driver_asyncio.py", RELEASE_FAB46E51);

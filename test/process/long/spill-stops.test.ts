@@ -2,8 +2,7 @@
 import { expect, test } from "bun:test";
 import { connect } from "../../../src/client/index.ts";
 import type { ClientSpillStore } from "../../../src/api/client-spill.ts";
-import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { RELEASE_32E72245 } from "../../kit/released.ts";
+import { atEnd } from "../../kit/at-end.ts";
 import { checkAll, record } from "../../kit/spill.ts";
 import { until } from "../../kit/wait.ts";
 import { BINARY, Cluster, freePlaces, type Node } from "../processes.ts";
@@ -14,18 +13,12 @@ const GRACE_MS = 40_000;
 const RECORD_BYTES = 1_000;
 const LOSS = "spilled records are lost with this node";
 
-type Age = "new" | "0.7.0";
-
 /** Starts nodes without a spill disk, and with the manifests' shutdown delay. */
-async function start(memory: string, ages: readonly Age[]): Promise<readonly Node[]> {
+async function start(memory: string, count: number): Promise<readonly Node[]> {
   const flags = ["--spill-memory", memory, "--spill-disk", "0", "--shutdown-delay", "6s"];
   const cluster = await Cluster.start({ nodes: 0, lease: "60s", flags });
   atEnd(() => cluster[Symbol.asyncDispose]());
-  const older = ages.includes("0.7.0") && (await RELEASE_32E72245.extract(await temporaryFolder()));
-  for (const [i, place] of freePlaces(ages.length).entries()) {
-    if (older && ages[i] === "0.7.0") cluster.add({ ...place, within: [process.execPath] }, older);
-    else cluster.add(place, BINARY);
-  }
+  for (const place of freePlaces(count)) cluster.add(place, BINARY);
   await cluster.settled(180_000);
   return cluster.nodes;
 }
@@ -64,7 +57,7 @@ async function stop(...nodes: Node[]): Promise<void> {
 test(
   "two of five nodes stop together while a store of 300 MB is written and read, and it reads back identical",
   async () => {
-    const [owner, ...hosts] = (await start("128MiB", Array(5).fill("new"))) as [Node, ...Node[]];
+    const [owner, ...hosts] = (await start("128MiB", 5)) as [Node, ...Node[]];
     const store = await openAt(owner);
     await write(store, 0, 250_000);
     const stopping = hosts.slice(0, 2);
@@ -91,7 +84,7 @@ test(
 test(
   "if nothing fits elsewhere, two stops end in time, and their logs count the lost records",
   async () => {
-    const [owner, ...hosts] = (await start("128MiB", Array(5).fill("new"))) as [Node, ...Node[]];
+    const [owner, ...hosts] = (await start("128MiB", 5)) as [Node, ...Node[]];
     const store = await openAt(owner);
     // A write also fails before the cluster is full, if a busy host is slow to accept a segment.
     do await expect(write(store, 0, 1_000_000)).rejects.toMatchObject({ code: "no_space" });
@@ -112,7 +105,7 @@ test(
 test(
   "during its shutdown delay a node serves its stores, and a client creates a new one at another node",
   async () => {
-    const [leaving, staying] = (await start("8MiB", ["new", "new"])) as [Node, Node];
+    const [leaving, staying] = (await start("8MiB", 2)) as [Node, Node];
     const { handle } = await openAt(leaving);
     leaving.signal("SIGTERM");
     await until("the node stops", () => leaving.stderr.includes("stopping"));
@@ -124,38 +117,6 @@ test(
     expect(existing).toMatchObject({ ok: true, value: { store: { handle } } });
     expect(refused).toMatchObject({ ok: false, code: "unavailable" });
     expect(created.handle).toEndWith(staying.address);
-  },
-  TEST_TIMEOUT_MS,
-);
-
-test(
-  "a new owner moves its records from a new host to a host of 0.7.0",
-  async () => {
-    const [owner, leaving] = (await start("32MiB", ["new", "new", "0.7.0"])) as [Node, Node, Node];
-    const store = await openAt(owner);
-    await write(store, 0, 50_000);
-    expect(await hostedMb(leaving)).toBeGreaterThan(5);
-    await stop(leaving);
-    expect(await checkAll(store, RECORD_BYTES)).toBe(50_000);
-  },
-  TEST_TIMEOUT_MS,
-);
-
-test(
-  "an owner of 0.7.0 writes past a new host that stops, which names the records that it cannot hand over",
-  async () => {
-    const [owner, leaving] = (await start("32MiB", ["0.7.0", "new", "new"])) as [Node, Node, Node];
-    const store = await openAt(owner);
-    await write(store, 0, 40_000);
-    expect(await checkAll(store, RECORD_BYTES)).toBe(40_000);
-    const stopped = stop(leaving);
-    await until("the node stops", () => leaving.stderr.includes("stopping"));
-    const client = clientOf(owner);
-    const later = await client.spill("later", { expiryMs: 600_000 });
-    await write(later, 0, 15_000);
-    await stopped;
-    expect(leaving.stderr).toMatch(RegExp(`${LOSS}.*older than 0.8.0`));
-    expect(await checkAll(later, RECORD_BYTES)).toBe(15_000);
   },
   TEST_TIMEOUT_MS,
 );

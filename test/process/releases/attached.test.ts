@@ -24,7 +24,7 @@ import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
 import { freePort } from "../../kit/ports.ts";
-import { RELEASE_57A2479A, RELEASES_WITH_BATCHES_TO_RUN } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { buildDrivers, releasedDrivers } from "./drivers.ts";
@@ -33,8 +33,7 @@ import { DIRECTIONS, type Version } from "./pod.ts";
 const TIMEOUT_MS = 300_000;
 const SHARDS = 31;
 /** No granted time runs out during a test. */
-const CLUSTER_FLAGS = ["--shards", `${SHARDS}`, "--lease", "120s"];
-const FLAGS = ["--attach", ...CLUSTER_FLAGS];
+const FLAGS = ["--attach", "--shards", `${SHARDS}`, "--lease", "120s"];
 /** Several times as long as an idle machine needs to move released shards. */
 const HOLD_MS = 3_000;
 
@@ -105,7 +104,7 @@ function rivalAddress(peer: string): string {
  * Kills a node whose process has all tasks, and starts `program` at its address. Returns a process at another node, which
  * gets the shards that `program` releases.
  */
-async function replaceKilledNode(killed: Version, program: readonly string[], flags: string[]) {
+async function replaceKilledNode(killed: Version, program: readonly string[]) {
   const folder = await temporaryFolder();
   const node = await serve(folder, FLAGS, programs[killed]);
   await untilHasAllTasks(await attachService(node, killed, "Node"));
@@ -114,12 +113,12 @@ async function replaceKilledNode(killed: Version, program: readonly string[], fl
   await node.process.ended();
   // The node does not get ready, since it knows no leader.
   const addresses = ["--peer-addr", node.peer, "--http-addr", "127.0.0.1:0"];
-  const restarted = startProcess(["serve", ...addresses, ...flags], folder, {}, program);
+  const restarted = startProcess(["serve", ...addresses, ...FLAGS], folder, {}, program);
   await until("the node serves", () => restarted.stderr.includes("serving"));
   return attachService(other, "current", "Node");
 }
 
-describe.each(RELEASES_WITH_BATCHES_TO_RUN)("$name", (release) => {
+describe.each([LAST_RELEASE])("$name", (release) => {
   beforeAll(async () => {
     builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
     programs = { released: [await release.binary()], current: PROGRAM };
@@ -180,19 +179,9 @@ describe.each(RELEASES_WITH_BATCHES_TO_RUN)("$name", (release) => {
   test.each([...DIRECTIONS])(
     "a %s node is killed: a %s node at its address releases no shard that is granted to its process",
     async (killed, next) => {
-      const rival = await replaceKilledNode(killed, programs[next], FLAGS);
+      const rival = await replaceKilledNode(killed, programs[next]);
       await Bun.sleep(HOLD_MS);
       expect(serviceEventsOf(rival, "working")).toEqual([]);
-    },
-    TIMEOUT_MS,
-  );
-
-  test(
-    "control: a node of 0.2.0, which knows no grants, releases these shards",
-    async () => {
-      const program = [await RELEASE_57A2479A.binary()];
-      const rival = await replaceKilledNode("released", program, CLUSTER_FLAGS);
-      await until("the rival works", () => serviceEventsOf(rival, "working")[0]);
     },
     TIMEOUT_MS,
   );

@@ -4,17 +4,15 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
-import { type Release, RELEASES_TO_RUN, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
+import { LAST_RELEASE, type Release } from "../../kit/released.ts";
 
 export const TIMEOUT_MS = 480_000;
 
 const ROOT = join(import.meta.dir, "../../..");
-const PAIRS = RELEASES_WITH_CLIENTS.flatMap((release) => [
-  [release.name, "released", "current", release] as const,
-  ...(RELEASES_TO_RUN.includes(release)
-    ? [[release.name, "current", "released", release] as const]
-    : []),
-]);
+const PAIRS = [
+  [LAST_RELEASE.name, "released", "current", LAST_RELEASE],
+  [LAST_RELEASE.name, "current", "released", LAST_RELEASE],
+] as const;
 
 interface ClientPair {
   readonly release: Release;
@@ -24,7 +22,7 @@ interface ClientPair {
 
 /** Lets `declareTests` declare its tests for each pair of a client and nodes. */
 export function describeClientPairs(declareTests: (pair: ClientPair) => void): void {
-  describe.each(PAIRS)(
+  describe.each([...PAIRS])(
     "%s: with the %s client at %s nodes, its own tests pass",
     (_, client, nodes, release) => {
       async function prepare(...paths: string[]) {

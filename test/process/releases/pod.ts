@@ -1,21 +1,19 @@
-// Applications on today's library or an older release's, each in a process of its own.
+// Applications on today's library or the last release's, each in a process of its own.
 import { join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
-import { type Release, RELEASE_104A0BD9, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
+import { type Release, LAST_RELEASE } from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
 
 const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const PACKAGES = join(import.meta.dir, "../../../node_modules");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
-/** Each release that has shards and schedules, on each store that needs no emulator. */
-export const UPGRADES = [RELEASE_104A0BD9, ...RELEASES_WITH_CLIENTS].flatMap((release) =>
-  [POSTGRES, SQLITE].map((kind) => ({ release, kind })),
-);
+/** The last release, on each store that needs no emulator. */
+export const UPGRADES = [POSTGRES, SQLITE].map((kind) => ({ release: LAST_RELEASE, kind }));
 
 /** Each order in which two versions follow each other: an update, and a rollback. */
 export const DIRECTIONS = [
@@ -133,7 +131,7 @@ export async function podsOn(kind: StoreKind, release: Release): Promise<StartPo
  */
 export async function podStarter(
   env: ClusterStore["env"],
-  release = RELEASE_104A0BD9,
+  release = LAST_RELEASE,
 ): Promise<StartPod> {
   const folder = await temporaryFolder();
   const released = await release.library();

@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
-import { LAST_RELEASE, RELEASES_WITH_NAMED_ALARMS } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
 import {
@@ -39,13 +38,10 @@ class Deployment {
   /** Also the pods that have stopped. */
   readonly all: Pod[] = [];
 
-  constructor(
-    private readonly startPod: StartPod,
-    private readonly hasReminders: boolean,
-  ) {}
+  constructor(private readonly startPod: StartPod) {}
 
   async add(version: Version): Promise<void> {
-    const options = this.hasReminders ? { ...OPTIONS, reminders: "fire" as const } : OPTIONS;
+    const options = { ...OPTIONS, reminders: "fire" as const };
     const pod = await this.startPod(version, options);
     await pod.call("reportOwned", DOCUMENTS);
     await pod.call("schedule", "ends");
@@ -70,21 +66,19 @@ class Deployment {
 }
 
 for (const { release, kind } of UPGRADES) {
-  if (!LONG && (release !== LAST_RELEASE || kind !== POSTGRES)) continue;
+  if (!LONG && kind !== POSTGRES) continue;
   kind.describe(`${release.name} on ${kind.name}`, () => {
     realTimeTest(
       "a rolling update and a rollback of three pods fail no call, lose no write, keys have one owner, and scheduled times, named alarms and calls with an id run once",
       async () => {
         const stopwatch = new Stopwatch();
-        const hasReminders = RELEASES_WITH_NAMED_ALARMS.includes(release);
-        const deployment = new Deployment(await podsOn(kind, release), hasReminders);
+        const deployment = new Deployment(await podsOn(kind, release));
         const { running, all } = deployment;
-        // Nodes of older releases that create the tables together may end each other's first leases.
         await deployment.add("released");
         await Promise.all([2, 3].map(() => deployment.add("released")));
         await leaderOf(running);
         const reminders = new Reminders();
-        await using traffic = new Traffic(running, hasReminders ? { remind: reminders.set } : {});
+        await using traffic = new Traffic(running, { remind: reminders.set });
         const leadersOfBoth = new Set<Version>();
         const work = async (): Promise<Pod> => {
           const leader = await leaderOf(running);
@@ -113,13 +107,11 @@ for (const { release, kind } of UPGRADES) {
           const pods = all.filter(({ events }) => events.some((event) => event.kind === kind));
           expect(new Set(pods.map(({ version }) => version)).size, kind).toBe(2);
         }
-        if (hasReminders) {
-          const states = await reminders.expectEachOnce(await leaderOf(running));
-          const setAndFiredBy = states.map(({ setBy, fired }) =>
-            [setBy[0], fired[0]?.by].map((address) => deployment.versionAt(address)),
-          );
-          for (const direction of DIRECTIONS) expect(setAndFiredBy).toContainEqual([...direction]);
-        }
+        const states = await reminders.expectEachOnce(await leaderOf(running));
+        const setAndFiredBy = states.map(({ setBy, fired }) =>
+          [setBy[0], fired[0]?.by].map((address) => deployment.versionAt(address)),
+        );
+        for (const direction of DIRECTIONS) expect(setAndFiredBy).toContainEqual([...direction]);
 
         unlessStalled(stopwatch.read(), SILENT_LINK_MS, () => {
           // A stream never moves to the next leader, so each of the two changes may end the one that is open.

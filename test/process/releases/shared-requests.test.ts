@@ -10,7 +10,7 @@ import { DRIVERS } from "../../interop/client-trial/drivers.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
-import { RELEASES_TO_RUN, RELEASES_WITH_BATCHES_TO_RUN } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { buildDrivers, type DriverCommand, releasedDrivers } from "./drivers.ts";
@@ -112,22 +112,14 @@ async function outcomesOf(
   return outcomes;
 }
 
-/** `lacks`: whether the node lacks a method of the client API. */
-async function expectOutcomes(
-  host: string,
-  lacks: (method: string) => boolean,
-  drivers = currentDrivers,
-): Promise<void> {
-  // 3ca1cb9 calls an unknown method `not_found`.
-  const outcomeOf = (method: string): string =>
-    lacks(method) ? expect.stringMatching(/^not_(supported|found)$/) : "ok";
-  const expectedOf = (name: string): Record<Access, Record<Method, string>> => ({
+async function expectOutcomes(host: string, drivers = currentDrivers): Promise<void> {
+  const expected: Record<Access, Record<Method, string>> = {
     rw: {
       Get: "its value",
       Put: "ok",
-      Transact: outcomeOf("Transact"),
+      Transact: "ok",
       Permit: "ok",
-      Lock: outcomeOf(name === "Node" ? "HoldLock" : "AcquireLock"),
+      Lock: "ok",
     },
     ro: {
       Get: "its value",
@@ -136,34 +128,33 @@ async function expectOutcomes(
       Permit: "forbidden",
       Lock: "forbidden",
     },
-  });
+  };
   const check = async (driver: DriverCommand): Promise<void> => {
     const [name] = driver;
     for (const access of ["rw", "ro"] as const)
       expect(await outcomesOf(driver, host, access), `${name}, ${access}`).toEqual(
-        expectedOf(name)[access],
+        expected[access],
       );
   };
   await Promise.all(drivers.map(check));
 }
 
-test.each(RELEASES_TO_RUN)(
+test.each([LAST_RELEASE])(
   "at a node of $name, concurrent calls of each client end as single calls do, also with a read-only token",
   async (release) => {
     const folder = await temporaryFolder();
     const host = await serveWithTokens(folder, await release.extract(join(folder, "released")));
-    const proto = release.text("proto/hedgerow/v1/hedgerow.proto");
-    await expectOutcomes(host, (method) => !proto.includes(`rpc ${method}(`));
+    await expectOutcomes(host);
   },
   TIMEOUT_MS,
 );
 
-test.each(RELEASES_WITH_BATCHES_TO_RUN)(
+test.each([LAST_RELEASE])(
   "at a current node, concurrent calls of each client of $name succeed, and a read-only token only reads",
   async (release) => {
     const folder = await temporaryFolder();
     const drivers = await releasedDrivers(release, "client-trial", folder);
-    await expectOutcomes(await serveWithTokens(folder, PROGRAM), () => false, drivers);
+    await expectOutcomes(await serveWithTokens(folder, PROGRAM), drivers);
   },
   TIMEOUT_MS,
 );
@@ -181,7 +172,7 @@ test.each(LONG ? PROXIES : PROXIES.slice(0, 1))(
       await serveWithTokens(await temporaryFolder(), PROGRAM),
     );
     proxy.refuse = ({ isBatch }) => (isBatch ? status : null);
-    await expectOutcomes(proxy.host, () => false);
+    await expectOutcomes(proxy.host);
   },
   TIMEOUT_MS,
 );

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { attach, connect } from "../../../src/client/node.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
-import { RELEASE_30618175 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { BINARY } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
@@ -13,15 +13,15 @@ const NAMES = Array.from({ length: 25 }, (_, i) => `customer-${i}`);
 const LOCK_LEASE_MS = 15_000;
 
 POSTGRES.describe("the flag --workers", () => {
-  test.each(["0.10.0", "today's release"])(
+  test.each(["the last release", "today's release"])(
     "nodes of %s without shards get the flag, lose it and get it again: no lock, permit, state or alarm is lost",
     async (release) => {
       const server = await sharedPostgres();
-      const name = `flag_${release.length}`;
+      const name = `flag_${release.slice(0, 3)}`;
       await server.sql(`CREATE DATABASE ${name}`);
       const database = `postgres://postgres@${server.host}/${name}`;
       const flags = ["--store", `${database}?schema=hedgerow`, "--lease", "10s"];
-      const binary = release === "0.10.0" ? await RELEASE_30618175.binary() : BINARY;
+      const binary = release === "the last release" ? await LAST_RELEASE.binary() : BINARY;
       const plain = { binary, flags };
       const withFlag = {
         binary: BINARY,

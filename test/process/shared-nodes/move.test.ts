@@ -1,4 +1,4 @@
-// A service moves from sidecars of 0.10.0 to shared nodes, and back by an undone rollout.
+// A service moves from sidecars of the last release to shared nodes, and back by an undone rollout.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { $ } from "bun";
@@ -7,7 +7,7 @@ import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { sessionAt } from "../../kit/postgres/view-database.ts";
-import { RELEASE_30618175 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { BINARY } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
@@ -29,15 +29,15 @@ async function doctorFailures(url: string): Promise<string[]> {
 const statesOf = (prefix: string) => ({ [prefix]: { initial: {}, onMessage: () => "" } });
 
 POSTGRES.describe("moving a service", () => {
-  test("from sidecars of 0.10.0 to shared nodes and back, under load, no call fails and nothing is lost", async () => {
+  test("from sidecars of the last release to shared nodes and back, under load, no call fails and nothing is lost", async () => {
     const server = await sharedPostgres();
     await server.sql("CREATE DATABASE moving");
     const database = `postgres://postgres@${server.host}/moving`;
     const store = ["--store", `${database}?schema=hedgerow`];
     const flags = [...store, "--state-prefix", "tallies/", "--lease", "10s"];
-    const binary = await RELEASE_30618175.binary();
+    const binary = await LAST_RELEASE.binary();
     const folder = await temporaryFolder();
-    await RELEASE_30618175.extract(folder, "clients/node");
+    await LAST_RELEASE.extract(folder, "clients/node");
     const olderService = join(folder, "service.mjs");
     await Bun.write(olderService, Bun.file(TALLY_SERVICE));
     await $`${binary} schema apply ${store}`.quiet();
@@ -95,7 +95,7 @@ POSTGRES.describe("moving a service", () => {
     ["a sidecar with onKey", /are not only actors.*its own cluster with --lock-name/, "a/"],
     ["a sidecar that routes", /are not only actors.*its own cluster with --lock-name/, "a/"],
   ])(
-    "under a leader of 0.10.0, doctor and the shared node's log name %s",
+    "under a leader of the last release, doctor and the shared node's log name %s",
     async (mistake, text, workersPrefix) => {
       const store = await POSTGRES.make();
       atEnd(() => store[Symbol.asyncDispose]());
@@ -111,7 +111,7 @@ POSTGRES.describe("moving a service", () => {
         ...["--route", `127.0.0.1:${freePort()}`, "--route-to", application.url.host],
         ...["--route-header", "document", "--on-key", application.url.href],
       ];
-      const binary = await RELEASE_30618175.binary();
+      const binary = await LAST_RELEASE.binary();
       const sidecar = await startNode({ binary, flags: routes ? [...flags, ...routing] : flags });
       const onKey = mistake.endsWith("onKey") ? () => "" : undefined;
       await using _service = routes

@@ -234,39 +234,3 @@ test("records received in any order, any number of times, give the same list", (
 function hash(member: MemberRecord, seed: number): number {
   return Number(Bun.hash(JSON.stringify(member), seed) & 0xffffn);
 }
-
-test("a member's release stays known when a node of the first release sends a record without it", () => {
-  const table = tableOf();
-  const release = () => table.find("b")?.release;
-  table.merge(record("b"), 0);
-  expect(release()).toBeUndefined();
-  table.merge(fromWire(toWire(record("b", { release: "0.2.0" }))), 0);
-  expect(release()).toBe("0.2.0");
-  table.merge(record("b", { version: 1 }), 0);
-  expect(release()).toBe("0.2.0");
-  table.merge(record("b", { incarnation: 2_000 }), 0);
-  expect(release()).toBeUndefined();
-});
-
-test("a member's handlers stay known when an older release forwards its record without them", () => {
-  const table = tableOf();
-  table.merge(fromWire(toWire(record("b", { version: 1, handlers: 1 }))), 0);
-  table.merge(record("b", { version: 2 }), 0);
-  expect(table.find("b")?.handlers).toBe(1);
-  table.merge(record("b", { version: 2, handlers: 5 }), 0);
-  expect(table.find("b")?.handlers).toBe(5);
-});
-
-test("the mark of a member without a process belongs to one version, and returns after an older release has dropped it", () => {
-  const table = tableOf();
-  const mark = () => table.find("b")?.lacksProcess;
-  const marked = fromWire(toWire(record("b", { version: 1, lacksProcess: true })));
-  table.merge(record("b", { version: 1 }), 0);
-  table.merge(marked, 0);
-  expect(mark()).toBe(true);
-  table.merge(record("b", { version: 1, liveness: Liveness.SUSPECT }), 0);
-  expect(mark()).toBe(true);
-  table.merge(record("b", { version: 2 }), 0);
-  table.merge(marked, 0);
-  expect(mark()).toBeUndefined();
-});

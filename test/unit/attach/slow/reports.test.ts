@@ -5,7 +5,6 @@ import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
 import { parseExposition, sampleOf } from "../../../kit/observe/exposition.ts";
-import { RELEASE_3CA1CB9, RELEASE_57A2479A } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
 import { apiAt, LEADER, LISTENER, OWNER, outcomeOf, RawProcess } from "./raw-process.ts";
@@ -71,18 +70,6 @@ test("status at any member lists the processes of each node with --attach, and t
     error: "timeout",
   });
 });
-
-test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
-  "a member of $name counts as one without --attach",
-  async (release) => {
-    const folder = await testFolder();
-    const node = await attachingNode([], folder);
-    const older = await serve(folder, [], [await release.binary()]);
-    await untilMembers(node.url, 2);
-    expect(await nodesAt(node.url, 1)).toEqual([{ address: node.peer, processes: [] }]);
-    expect(await reportAt(older.url)).toBeUndefined();
-  },
-);
 
 test("doctor names the fix for a node without a process, and for keys without an owner", async () => {
   const { url, peer } = await attachingNode(WITH_SHARDS);

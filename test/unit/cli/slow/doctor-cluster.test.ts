@@ -9,7 +9,7 @@ import {
   NodeReportSchema,
 } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Finding } from "../../../../src/observe/finding.ts";
-import { RELEASE_3CA1CB9 } from "../../../kit/released.ts";
+import { LAST_RELEASE } from "../../../kit/released.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { MAIN, testFolder } from "../../../kit/cli/process-kit.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -41,7 +41,7 @@ test("nodes with other settings, clocks and releases are named", async () => {
   await until("all checks pass", async () => (await doctor(url)).failures.length === 0);
   const fast = [process.execPath, "--preload", FAST_CLOCK, MAIN];
   const { peer: second } = await serve(folder, ["--keep-age", "60m"], fast);
-  const released = await RELEASE_3CA1CB9.extract(join(folder, "released"));
+  const released = await LAST_RELEASE.extract(join(folder, "released"));
   const { peer: third } = await serve(folder, [], [process.execPath, released]);
   await untilMembers(url, 3);
   const { failures, fine } = await doctor(url);
@@ -52,7 +52,7 @@ test("nodes with other settings, clocks and releases are named", async () => {
     `settings: --keep-age is not set at ${first}, 1h at ${second}: give all nodes the same`,
   ]);
   expect(fine).toContain(`leader: ${first}, as all nodes say`);
-  const release = `warning: \\S+ at ${first}, ${second}, unknown at ${third}: finish the update$`;
+  const release = `warning: \\S+ at ${first}, ${second}, \\S+ at ${third}: finish the update$`;
   expect(fine.find((text) => text.startsWith("releases: "))).toMatch(new RegExp(release));
   expect(fine.find((text) => text.startsWith("limits: "))).toMatch(
     /has \d+ of \d+ MB memory in use, [\d.]+ processors, \d+ of \d+ files open$/,

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { createClient } from "../../../../src/client/client.ts";
 import type { Fields } from "../../../../src/router/http2/hpack.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
-import { RELEASE_104A0BD9, RELEASE_57A2479A } from "../../../kit/released.ts";
+import { LAST_RELEASE } from "../../../kit/released.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { until } from "../../../kit/wait.ts";
 import {
@@ -118,7 +118,7 @@ class Pod {
 }
 
 describe.each([...VERSIONS])("%s", (version) => {
-  test.each([RELEASE_104A0BD9, RELEASE_57A2479A])(
+  test.each([LAST_RELEASE])(
     "routers of $name and of this release relay to each other, also at a move",
     async (release) => {
       const folder = await temporaryFolder();

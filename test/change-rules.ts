@@ -227,7 +227,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
   // A change of a stored format.
   {
     paths: ["src/store/*/{schema,ddl}.ts", "src/store/postgres/schema/**"],
-    tests: ["process/releases/{data,log-format}"],
+    tests: ["process/dumps/*", "process/releases/data"],
   },
   { paths: ["src/rpc/**"], tests: [CLIENT_RULES, "interop/replaced-texts"] },
   { paths: ["src/{keys,states,cli/transfer}/**"], tests: ["simulation/slow/{erasure,moves}"] },

@@ -1,10 +1,5 @@
-// One version continues the actors that the other version left behind.
+// The last release and this version each continue the actors that the other has left behind.
 import { expect, test } from "bun:test";
-import {
-  RELEASES_WITH_NAMED_ALARMS,
-  RELEASES_WITHOUT_STATE_VERSIONS,
-  RELEASES_WITHOUT_STATES,
-} from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { type Pod, podsOn, runsOf, versionsOf } from "./pod.ts";
 import { describeUpgrades, LEASE_MS, SHARDS, TIMEOUT_MS } from "./upgrades.ts";
@@ -12,7 +7,6 @@ import { describeUpgrades, LEASE_MS, SHARDS, TIMEOUT_MS } from "./upgrades.ts";
 const HOUR_MS = 3_600_000;
 
 describeUpgrades(({ release, kind, directions }) => {
-  if (RELEASES_WITHOUT_STATES.includes(release)) return;
   test.each(directions)(
     "the %s library crashes: the %s library continues its states, alarms and intervals",
     async (writing, reading) => {
@@ -43,7 +37,6 @@ describeUpgrades(({ release, kind, directions }) => {
     TIMEOUT_MS,
   );
 
-  if (RELEASES_WITHOUT_STATE_VERSIONS.includes(release)) return;
   test.each(directions)(
     "the %s library stores the version of a state: the %s library migrates only older states, and keeps it from older code",
     async (writing, reading) => {
@@ -62,40 +55,38 @@ describeUpgrades(({ release, kind, directions }) => {
     TIMEOUT_MS,
   );
 
-  if (RELEASES_WITH_NAMED_ALARMS.includes(release)) {
-    test.each(directions)(
-      "the %s library crashes: the %s library continues its named alarms with their attempts, and knows its ids",
-      async (writing, reading) => {
-        const start = await podsOn(kind, release);
-        const options = { shards: SHARDS, lease: `${LEASE_MS}ms` };
-        const alarmsOf = (pod: Pod, key: string) => versionsOf(pod, `__timers/${key}`);
-        const callWithIds = async (pod: Pod) => ({
-          reply: await pod.call("remind", "reminders/later", HOUR_MS, "accepted"),
-          rejection: await pod.call("remind", "reminders/later", -1, "past").catch(String),
-          alarms: await alarmsOf(pod, "reminders/later"),
-          state: await pod.call("reminder", "reminders/later"),
-        });
-        const writer = await start(writing, { ...options, reminders: "fail" });
-        const written = await callWithIds(writer);
-        expect(written.rejection).toContain("in_the_past");
-        expect(written.alarms).toHaveLength(1);
-        await writer.call("remind", "reminders/due", 0, "accepted");
-        await until("an attempt fails", async () => {
-          const [newest] = await alarmsOf(writer, "reminders/due");
-          return newest?.value.includes("the mail server is down");
-        });
-        await writer.kill();
+  test.each(directions)(
+    "the %s library crashes: the %s library continues its named alarms with their attempts, and knows its ids",
+    async (writing, reading) => {
+      const start = await podsOn(kind, release);
+      const options = { shards: SHARDS, lease: `${LEASE_MS}ms` };
+      const alarmsOf = (pod: Pod, key: string) => versionsOf(pod, `__timers/${key}`);
+      const callWithIds = async (pod: Pod) => ({
+        reply: await pod.call("remind", "reminders/later", HOUR_MS, "accepted"),
+        rejection: await pod.call("remind", "reminders/later", -1, "past").catch(String),
+        alarms: await alarmsOf(pod, "reminders/later"),
+        state: await pod.call("reminder", "reminders/later"),
+      });
+      const writer = await start(writing, { ...options, reminders: "fail" });
+      const written = await callWithIds(writer);
+      expect(written.rejection).toContain("in_the_past");
+      expect(written.alarms).toHaveLength(1);
+      await writer.call("remind", "reminders/due", 0, "accepted");
+      await until("an attempt fails", async () => {
+        const [newest] = await alarmsOf(writer, "reminders/due");
+        return newest?.value.includes("the mail server is down");
+      });
+      await writer.kill();
 
-        const reader = await start(reading, { ...options, reminders: "fire" });
-        const fired = await until("the alarm fires", async () => {
-          return (await reader.call("reminder", "reminders/due"))?.fired[0];
-        });
-        expect(fired.attempt).toBeGreaterThan(1);
-        expect(await callWithIds(reader)).toEqual(written);
-        const changed = reader.call("remind", "reminders/later", 0, "accepted");
-        await expect(changed).rejects.toMatchObject({ code: "conflict" });
-      },
-      TIMEOUT_MS,
-    );
-  }
+      const reader = await start(reading, { ...options, reminders: "fire" });
+      const fired = await until("the alarm fires", async () => {
+        return (await reader.call("reminder", "reminders/due"))?.fired[0];
+      });
+      expect(fired.attempt).toBeGreaterThan(1);
+      expect(await callWithIds(reader)).toEqual(written);
+      const changed = reader.call("remind", "reminders/later", 0, "accepted");
+      await expect(changed).rejects.toMatchObject({ code: "conflict" });
+    },
+    TIMEOUT_MS,
+  );
 });

@@ -1,10 +1,5 @@
-// One version opens the database that the other version left behind.
+// The last release and this version each open the database that the other has left behind.
 import { expect, test } from "bun:test";
-import {
-  RELEASES_WITHOUT_BATCHES,
-  RELEASES_WITHOUT_DELETES,
-  RELEASES_WITHOUT_STATE_VERSIONS,
-} from "../../kit/released.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
@@ -15,8 +10,7 @@ const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
 const KEYS = ["history", "register", ODD_KEY, "document"];
 
 const contentOf = async (pod: Pod) => ({
-  // 104a0bd9 lists the rows of schedules, which later releases hide.
-  keys: (await pod.call("keys")).keys.filter(({ key }) => !key.startsWith("__schedule/")),
+  keys: (await pod.call("keys")).keys,
   histories: await Promise.all(KEYS.map((key) => versionsOf(pod, key))),
 });
 
@@ -78,7 +72,6 @@ describeUpgrades(({ release, kind, directions }) => {
     TIMEOUT_MS,
   );
 
-  if (RELEASES_WITHOUT_DELETES.includes(release)) return;
   test.each(directions)(
     "the %s library crashes: the %s library keeps its deletes, purges and runs, and ends its lifetimes",
     async (writing, reading) => {
@@ -126,7 +119,6 @@ describeUpgrades(({ release, kind, directions }) => {
     TIMEOUT_MS,
   );
 
-  if (RELEASES_WITHOUT_BATCHES.includes(release)) return;
   test.each(directions)(
     "the %s library pauses a schedule: the %s library skips its times, resumes it, and may pause it beside the other",
     async (writing, reading) => {
@@ -158,7 +150,7 @@ describeUpgrades(({ release, kind, directions }) => {
     TIMEOUT_MS,
   );
 
-  if (kind !== POSTGRES || RELEASES_WITHOUT_STATE_VERSIONS.includes(release)) return;
+  if (kind !== POSTGRES) return;
   test.each(directions)(
     "the %s library records a promotion: the %s library refuses only the positions that it has lost",
     async (writing, reading) => {

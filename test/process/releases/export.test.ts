@@ -5,12 +5,7 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
-import {
-  type Release,
-  RELEASE_91C23CB3,
-  RELEASES_WITH_BATCHES,
-  RELEASES_WITH_NAMED_ALARMS,
-} from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { Subscription } from "../subscriptions.ts";
 import { DIRECTIONS, type Version } from "./pod.ts";
 
@@ -22,14 +17,9 @@ const VALUES = {
   large: "€".repeat(100_000),
 };
 
-const transfersOf = (releases: readonly Release[]) =>
-  releases.flatMap((release) =>
-    DIRECTIONS.map((direction) => [release.name, ...direction, release] as const),
-  );
-
 /** The programs of both versions, and a function that runs one of them in `folder` and returns its output. */
-async function commandsOf(release: Release, folder: string) {
-  const released = [await release.binary()];
+async function commandsOf(folder: string) {
+  const released = [await LAST_RELEASE.binary()];
   const programs = { released, current: PROGRAM };
   const run = async (version: Version, ...words: string[]) => {
     const command = startProcess(words, folder, {}, programs[version]);
@@ -39,11 +29,11 @@ async function commandsOf(release: Release, folder: string) {
   return { programs, run };
 }
 
-test.each(transfersOf(RELEASES_WITH_BATCHES))(
-  "%s: the %s command exports keys: the %s command imports their values and lifetimes into another cluster",
-  async (_, exporting, importing, release) => {
+test.each([...DIRECTIONS])(
+  "the %s command exports keys: the %s command imports their values and lifetimes into another cluster",
+  async (exporting, importing) => {
     const folder = await temporaryFolder();
-    const { programs, run } = await commandsOf(release, folder);
+    const { programs, run } = await commandsOf(folder);
     const from = await serve(await temporaryFolder(), [], programs[exporting]);
     const to = await serve(await temporaryFolder(), [], programs[importing]);
     await using source = connect(from.url, { timeoutMs: 60_000 });
@@ -66,11 +56,11 @@ test.each(transfersOf(RELEASES_WITH_BATCHES))(
   180_000,
 );
 
-test.each(transfersOf(RELEASES_WITH_NAMED_ALARMS))(
-  "%s: the %s command imports named alarms and ids: the %s command finds that import's record, and restores no deleted actor",
-  async (_, importing, other, release) => {
+test.each([...DIRECTIONS])(
+  "the %s command imports named alarms and ids: the %s command finds that import's record, and restores no deleted actor",
+  async (importing, other) => {
     const folder = await temporaryFolder();
-    const { programs, run } = await commandsOf(release, folder);
+    const { programs, run } = await commandsOf(folder);
     /** Runs a node with the subscriptions on the database in `data`, until `work` has ended. */
     const withNode = async <T>(
       version: Version,
@@ -115,49 +105,15 @@ test.each(transfersOf(RELEASES_WITH_NAMED_ALARMS))(
   180_000,
 );
 
-test.each(RELEASES_WITH_NAMED_ALARMS)(
-  "$name restores no state that today's command has imported before its prefix was added",
-  async (release) => {
-    const { run } = await commandsOf(release, await temporaryFolder());
-    const source = await serve(await temporaryFolder(), ["--state-prefix", "subs/"]);
-    const target = await serve(await temporaryFolder(), ["--shards", "3"]);
-    const atTarget = (version: Version, words: string) =>
-      run(version, ...words.split(" "), "--server", target.url);
-    await run("current", "put", "subs/ann", "{}", "--server", source.url);
-    await run("current", "export", "subs.jsonl", "--server", source.url);
-    for (const words of ["import subs.jsonl", "states add subs/ --trim-history", "purge subs/ann"])
-      await atTarget("current", words);
-    expect(await atTarget("released", "import subs.jsonl")).toBe("1 key: 1 kept\n");
-  },
-  180_000,
-);
-
-test("a node of 0.5.0 ends a list of states that a current node began, and continues any other", async () => {
-  const folder = await temporaryFolder();
-  const released = [await RELEASE_91C23CB3.binary()];
-  const current = await serve(folder, ["--shards", "7", "--state-prefix", "games/"]);
-  const older = await serve(folder, ["--shards", "7"], released);
-  await using first = connect(current.url, { timeoutMs: 60_000 });
-  await using second = connect(older.url, { timeoutMs: 60_000 });
-  for (const key of ["games/1", "games/2", "other/1", "other/2"]) await first.put(key, "{}");
-  const outcomes = [];
-  for (const prefix of ["", "games/", "other/"]) {
-    const pageToken = (await first.list({ prefix, limit: 1 })).nextPageToken ?? "";
-    for (const cluster of [first, second]) {
-      const page = cluster.list({ prefix, limit: 1, pageToken });
-      outcomes.push(await page.then(({ entries }) => entries[0]?.key).catch(({ code }) => code));
-    }
-  }
-  expect(outcomes).toEqual(["games/2", "expired", "games/2", "expired", "other/2", "other/2"]);
-
-  // Each command exports the states and their alarms through each node.
-  await first.put("__alarms/games/1", '{"error":"failed"}');
-  for (const [program, url, ...flags] of [
-    [released, current.url],
-    [PROGRAM, older.url, "--prefix", "games/"],
-  ] as const) {
-    const command = startProcess(["export", "--server", url, ...flags], folder, {}, program);
-    expect(await command.ended(), command.stderr).toBe(0);
-    expect(command.stdout).toMatch(/"__alarms\/games\/1".*"games\/1".*"games\/2".*"end":true/s);
-  }
+test("the last release restores no state that today's command has imported before its prefix was added", async () => {
+  const { run } = await commandsOf(await temporaryFolder());
+  const source = await serve(await temporaryFolder(), ["--state-prefix", "subs/"]);
+  const target = await serve(await temporaryFolder(), ["--shards", "3"]);
+  const atTarget = (version: Version, words: string) =>
+    run(version, ...words.split(" "), "--server", target.url);
+  await run("current", "put", "subs/ann", "{}", "--server", source.url);
+  await run("current", "export", "subs.jsonl", "--server", source.url);
+  for (const words of ["import subs.jsonl", "states add subs/ --trim-history", "purge subs/ann"])
+    await atTarget("current", words);
+  expect(await atTarget("released", "import subs.jsonl")).toBe("1 key: 1 kept\n");
 }, 180_000);

@@ -5,17 +5,17 @@ import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
 import { viewDatabase } from "../../kit/postgres/view-database.ts";
-import { RELEASE_FAB46E51 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
 import { DIRECTIONS, type Version } from "./pod.ts";
 
-POSTGRES.describe(`${RELEASE_FAB46E51.name} on PostgreSQL`, () => {
+POSTGRES.describe(`${LAST_RELEASE.name} on PostgreSQL`, () => {
   test.each([...DIRECTIONS])(
     "the %s command keeps a history and creates a view: the %s node keeps that history, and its writes reach the view",
     async (writing, reading) => {
       const folder = await temporaryFolder();
-      const programs = { released: [await RELEASE_FAB46E51.binary()], current: PROGRAM };
+      const programs = { released: [await LAST_RELEASE.binary()], current: PROGRAM };
       const { url, owner, read, grant } = await viewDatabase();
       const run = async (version: Version, words: string) => {
         const command = startProcess(words.split(" "), folder, {}, programs[version]);

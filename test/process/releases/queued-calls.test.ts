@@ -6,7 +6,7 @@ import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { sessionAt } from "../../kit/postgres/view-database.ts";
-import { RELEASE_30618175 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { BINARY, callApi } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
@@ -30,10 +30,10 @@ interface ListedCall {
 async function programsOf(version: Version): Promise<Programs> {
   if (version === "current") return { binary: BINARY, service: SERVICE };
   const folder = await temporaryFolder();
-  await RELEASE_30618175.extract(folder, "clients/node");
+  await LAST_RELEASE.extract(folder, "clients/node");
   const service = join(folder, "service.mjs");
   await Bun.write(service, Bun.file(SERVICE));
-  return { binary: await RELEASE_30618175.binary(), service };
+  return { binary: await LAST_RELEASE.binary(), service };
 }
 
 async function startPod({ binary, service }: Programs, store: string, isRepaired: boolean) {
@@ -67,7 +67,7 @@ async function startPod({ binary, service }: Programs, store: string, isRepaired
   };
 }
 
-POSTGRES.describe(`${RELEASE_30618175.name} on PostgreSQL`, () => {
+POSTGRES.describe(`${LAST_RELEASE.name} on PostgreSQL`, () => {
   test.each([...DIRECTIONS])(
     "the %s pod leaves waiting, stopped and rejected calls: the %s pod runs the waiting ones, and the others after a retry, each once and in order",
     async (writing, reading) => {
@@ -101,9 +101,8 @@ POSTGRES.describe(`${RELEASE_30618175.name} on PostgreSQL`, () => {
       for (const key of ["subs/stopped", "subs/failing", "subs/early"])
         await until(`${key} has an error`, async () => (await writer.callsOf(key))[0]?.error);
       await writer.stop();
-      // The older release stops a call after ten failures, and this one only after crashes.
-      if (writing === "current")
-        await sql("UPDATE hedgerow.logtable_inbox SET stopped = true WHERE id = $1", [stopped]);
+      // Only three crashes stop a call.
+      await sql("UPDATE hedgerow.logtable_inbox SET stopped = true WHERE id = $1", [stopped]);
       await queue("subs/rejected", "pay", 4);
 
       const reader = await startPod(newer, store, true);

@@ -1,0 +1,81 @@
+-- {"commit":"dd91c41b","writtenAt":1799216145329,"observed":{"histories":{"keys/history":[{"key":"keys/history","id":"2","value":"two\nlines of \"€\"","leader":"127.0.0.1:17398","timestamp":1799216141643333,"version":"2"},{"key":"keys/history","id":"1","value":"first","leader":"127.0.0.1:17398","timestamp":1799216141610473,"version":"1"}],"keys/register":[{"key":"keys/register","id":"-","value":"newer","leader":"127.0.0.1:17398","timestamp":1799216141655237,"version":"-@1799216141655237"}],"grüße/🦔 \"'\\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk":[{"key":"grüße/🦔 \"'\\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk","id":"01MBMT75ARAFXJ95298MZP4X1Q","value":"","leader":"127.0.0.1:17398","timestamp":1799216141658764,"version":"01MBMT75ARAFXJ95298MZP4X1Q"}],"keys/deleted":[{"key":"keys/deleted","id":"01MBMT75BA9E9T3YC3SRH8NH84","value":"","leader":"127.0.0.1:17398","timestamp":1799216141675160,"version":"01MBMT75BA9E9T3YC3SRH8NH84","deleted":true},{"key":"keys/deleted","id":"01MBMT75AY36J73WNMZ8M21RRF","value":"v","leader":"127.0.0.1:17398","timestamp":1799216141663055,"version":"01MBMT75AY36J73WNMZ8M21RRF"}],"keys/purged":[{"key":"keys/purged","id":"01MBMT75BE5Y1K6M9M6FS654CT","value":"","leader":"127.0.0.1:17398","timestamp":1799216141679480,"version":"01MBMT75BE5Y1K6M9M6FS654CT","deleted":true}],"keys/moved":[{"key":"keys/moved","id":"01MBMT75BJAYCJPH8HW08SFFWJ","value":"","leader":"127.0.0.1:17398","timestamp":1799216141684513,"version":"01MBMT75BJAYCJPH8HW08SFFWJ","deleted":true},{"key":"keys/moved","id":"01MBMT75B69P7X93BSXVEPJ792","value":"v","leader":"127.0.0.1:17398","timestamp":1799216141671545,"version":"01MBMT75B69P7X93BSXVEPJ792"}],"keys/new":[{"key":"keys/new","id":"01MBMT75BJAYCJPH8HW08SFFWJ","value":"v","leader":"127.0.0.1:17398","timestamp":1799216141684512,"version":"01MBMT75BJAYCJPH8HW08SFFWJ"}],"keys/lasting":[{"key":"keys/lasting","id":"01MBMT75BQ8N8EN66T4P08GH2G","value":"v","leader":"127.0.0.1:17398","timestamp":1799216141691998,"version":"01MBMT75BQ8N8EN66T4P08GH2G","ttlMs":3600000}]},"lockToken":"1799216141723327","shard":{"name":"hedge/spindle/shard/hedgerow/10","token":"1799216141797130"},"interruptedTime":"2027-01-06T06:15:43.000Z","runs":[{"time":"2027-01-06T06:15:45.000Z","began":"2027-01-06T06:15:45.004Z","ended":"2027-01-06T06:15:45.020Z","attempt":1,"node":"writer","outcome":"ok","error":null,"manual":false}],"schedules":[{"name":"done","cron":"0 0 1 1 *","timeZone":"UTC","pausedAt":null},{"name":"interrupted","cron":"0 0 1 1 *","timeZone":"UTC","pausedAt":null},{"name":"interval","cron":"@every 6h","timeZone":"UTC","pausedAt":null},{"name":"paused","cron":"30 6 * * *","timeZone":"Europe/Berlin","pausedAt":"2027-01-06T06:15:45.114Z"}],"alarmTime":"2027-01-06T07:15:45.156Z"}}
+PRAGMA journal_mode = wal;
+PRAGMA application_id = 1212434258;
+PRAGMA user_version = 1;
+CREATE TABLE hedgerow_meta (
+    name TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE "locktable" (
+    name TEXT PRIMARY KEY, heartbeat INTEGER, boot TEXT, token INTEGER, writer TEXT,
+    lease INTEGER) STRICT, WITHOUT ROWID;
+CREATE TABLE "logtable" (
+      timestamp INTEGER PRIMARY KEY, key TEXT NOT NULL, id TEXT NOT NULL,
+      value TEXT NOT NULL, leader TEXT NOT NULL) STRICT;
+CREATE UNIQUE INDEX "logtable_by_id" ON "logtable" (id, key);
+CREATE INDEX "logtable_by_key" ON "logtable" (key);
+INSERT INTO hedgerow_meta VALUES ('last_token', 1799216145257907);
+INSERT INTO hedgerow_meta VALUES ('token_bound/an-earlier-boot', 1799216151544853);
+INSERT INTO hedgerow_meta VALUES ('wal', 4059663949889167);
+INSERT INTO hedgerow_meta VALUES ('wal_base', 0);
+INSERT INTO hedgerow_meta VALUES ('wal_confirmed', 4059663949889167);
+INSERT INTO locktable VALUES ('hedge/spindle/lockname/hedgerow', 1029895877, 'an-earlier-boot', 1799216141544853, '127.0.0.1:17398', 4000);
+INSERT INTO locktable VALUES ('hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', 4, NULL, NULL, '{"address":"127.0.0.1:17398","endpoint":"127.0.0.1:17398","incarnation":1799216141375,"missing":[]}', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/lease/hedgerow', NULL, NULL, NULL, '4000', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/log-format', NULL, NULL, NULL, '2', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/shards/hedgerow', NULL, NULL, NULL, '13 rendezvous', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/state-prefixes/hedgerow', NULL, NULL, NULL, '["carts/"]', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/0', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/1', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/10', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/11', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/12', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/2', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/3', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/4', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/5', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/6', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/7', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/8', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/9', NULL, NULL, 1799216141797130, 'hedge/spindle/session/hedgerow/01MBMT75642XENEP020JT75P2W', NULL);
+INSERT INTO locktable VALUES ('hedgerow/ephemeral/127.0.0.1:17398/01MBMT78V71JC7FX6KPE646GP5', 1030931746, 'an-earlier-boot', 1799216145257907, '127.0.0.1:17398', 4000);
+INSERT INTO locktable VALUES ('jobs', 1030073523, 'an-earlier-boot', 1799216141723327, '127.0.0.1:17398', 4000);
+INSERT INTO locktable VALUES ('schedule/done', 0, 'an-earlier-boot', 1799216145001304, '127.0.0.1:17398', 9000);
+INSERT INTO locktable VALUES ('schedule/interrupted', 1028675144, 'an-earlier-boot', 1799216143001312, '127.0.0.1:17398', 9000);
+INSERT INTO locktable VALUES ('schedule/interval', 0, 'an-earlier-boot', 1799216145091206, '127.0.0.1:17398', 9000);
+INSERT INTO locktable VALUES ('schedule/paused', 0, 'an-earlier-boot', 1799216145113639, '127.0.0.1:17398', 9000);
+INSERT INTO logtable VALUES (1799216141610473, 'keys/history', '1', 'first', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141643333, 'keys/history', '2', 'two
+lines of "€"', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141650561, '__hedgerow/trimmed', '-', '{"carts/":{"limit":0,"trimmed":0,"lastTombstone":0,"erased":0},"__alarms/carts/":{"limit":0,"trimmed":1799216141610473,"lastTombstone":0,"erased":0}}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141655237, 'keys/register', '-', 'newer', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141658764, 'grüße/🦔 "''\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk', '01MBMT75ARAFXJ95298MZP4X1Q', '', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141663055, 'keys/deleted', '01MBMT75AY36J73WNMZ8M21RRF', 'v', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141666331, 'keys/purged', '01MBMT75B14AF4868H5662437C', 'v', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141671545, 'keys/moved', '01MBMT75B69P7X93BSXVEPJ792', 'v', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141675160, 'keys/deleted', '01MBMT75BA9E9T3YC3SRH8NH84', '', '127.0.0.1:17398 deleted');
+INSERT INTO logtable VALUES (1799216141679480, 'keys/purged', '01MBMT75BE5Y1K6M9M6FS654CT', '', '127.0.0.1:17398 purged');
+INSERT INTO logtable VALUES (1799216141679481, '__hedgerow/due/purge/keys/purged', '01MBMT75BE5Y1M3XGA782PCEN4', '{"key":"keys/purged","id":"01MBMT75BE5Y1K6M9M6FS654CT"}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141684512, 'keys/new', '01MBMT75BJAYCJPH8HW08SFFWJ', 'v', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141684513, 'keys/moved', '01MBMT75BJAYCJPH8HW08SFFWJ', '', '127.0.0.1:17398 deleted');
+INSERT INTO logtable VALUES (1799216141691998, 'keys/lasting', '01MBMT75BQ8N8EN66T4P08GH2G', 'v', '127.0.0.1:17398 ttl=3600000');
+INSERT INTO logtable VALUES (1799216141691999, '__hedgerow/due/ttl/keys/lasting', '-', '{"key":"keys/lasting","id":"01MBMT75BQ8N8EN66T4P08GH2G","ttlMs":3600000}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141712804, '__hedge/semaphore/exports', 'limit=1', 'delete-on-empty', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216141712805, '__caller=127.0.0.1:17398', '__hedge/semaphore/exports', '{"owner":"127.0.0.1:17398","holder":"127.0.0.1:17398","incarnation":1799216141375,"grant":"01MBMT75C33767A0XW2RXV2KA8","cluster":"hedgerow"}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216143006689, '__schedule/state/interrupted', '-', '{"cron":"0 0 1 1 *","timeZone":"UTC","since":1799216141817,"declaredBy":"127.0.0.1:17398","progress":{"time":1799216143000,"attempt":1,"done":false},"crashes":0,"failures":0,"runs":[{"time":1799216143000,"attempt":1,"node":"writer","began":1799216143003,"token":"1799216143001312"}],"retries":0}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216143008719, 'schedule/interrupted', '-', '{"time":1799216143000,"attempt":1,"done":false}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145028578, '__schedule/state/done', '-', '{"cron":"0 0 1 1 *","timeZone":"UTC","since":1799216143016,"declaredBy":"127.0.0.1:17398","progress":{"time":1799216145000,"attempt":1,"done":true},"crashes":0,"failures":0,"runs":[{"time":1799216145000,"attempt":1,"node":"writer","began":1799216145004,"token":"1799216145001304","ended":1799216145020,"outcome":"ok"}],"lastSuccess":1799216145020}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145087337, 'schedule/done', '-', '{"time":1799216145000,"attempt":1,"done":true}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145093472, '__schedule/state/interval', '-', '{"cron":"00 00 29 02 *","timeZone":"UTC","since":1799216145040,"declaredBy":"0.6.0","progress":{"time":1799216145040,"attempt":0,"done":true},"crashes":0,"failures":0,"runs":[],"masked":{"cron":"@every 6h","declaredBy":"127.0.0.1:17398"}}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145097358, 'schedule/interval', '-', '{"time":1799216145040,"attempt":0,"done":true}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145097359, 'schedule/paused', '-', '{"time":1799216145077,"attempt":0,"done":true}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145114992, '__schedule/state/paused', '-', '{"cron":"30 6 * * *","timeZone":"Europe/Berlin","since":1799216145077,"declaredBy":"127.0.0.1:17398","progress":{"time":1799216145077,"attempt":0,"done":true},"crashes":0,"failures":0,"runs":[],"pause":{"from":1799216145114},"retryAt":253402300799000}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145158910, 'carts/later', '01MBMT78R4C0K5MP41G30Y069Z', '{"items":["3600000"]}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145158911, '__alarms/carts/later', '01MBMT78R4C0K5MP41G30Y069Z', '{"at":1799219745156}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145174524, 'carts/later', '01MBMT78RA25PVPF7JE94T2PZK', '{"items":["3600000","tea"]}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145188437, 'carts/due', '01MBMT78RYAYFV153YBFCQMF9V', '{"items":["1"]}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145188438, '__alarms/carts/due', '01MBMT78RYAYFV153YBFCQMF9V', '{"at":1799216145184}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145217539, '__alarms/carts/due', '01MBMT78SN6A7EXXVPJ5Z5ARVD', '{"at":1799216146382,"attempts":1,"unended":1}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145244490, '__alarms/carts/due', '01MBMT78TEDGPMSJ13HTZTAGRF', '{"at":1799216146489,"attempts":1,"error":"the shop is down"}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145259523, 'ending/ephemeral', '01MBMT78V5CZJGEKE971AJCGRN', 'v', '127.0.0.1:17398 ephemeral');
+INSERT INTO logtable VALUES (1799216145259524, '__hedgerow/due/ephemeral/ending/ephemeral', '-', '{"key":"ending/ephemeral","id":"01MBMT78V5CZJGEKE971AJCGRN","fence":{"name":"hedgerow/ephemeral/127.0.0.1:17398/01MBMT78V71JC7FX6KPE646GP5","token":1799216145257907}}', '127.0.0.1:17398');
+INSERT INTO logtable VALUES (1799216145268574, 'ending/ttl', '01MBMT78VK0YZ7WKYFK8AGGN8V', 'v', '127.0.0.1:17398 ttl=3000');
+INSERT INTO logtable VALUES (1799216145268575, '__hedgerow/due/ttl/ending/ttl', '-', '{"key":"ending/ttl","id":"01MBMT78VK0YZ7WKYFK8AGGN8V","ttlMs":3000}', '127.0.0.1:17398');

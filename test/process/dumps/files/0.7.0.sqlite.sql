@@ -1,0 +1,82 @@
+-- {"commit":"32e72245","writtenAt":1799216172260,"observed":{"histories":{"keys/history":[{"key":"keys/history","id":"2","value":"two\nlines of \"€\"","leader":"127.0.0.1:12298","timestamp":1799216168064824,"version":"2"},{"key":"keys/history","id":"1","value":"first","leader":"127.0.0.1:12298","timestamp":1799216168056102,"version":"1"}],"keys/register":[{"key":"keys/register","id":"-","value":"newer","leader":"127.0.0.1:12298","timestamp":1799216168069596,"version":"-@1799216168069596"}],"grüße/🦔 \"'\\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk":[{"key":"grüße/🦔 \"'\\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk","id":"01MBMT7Z4828Q4SP3M3F4GMRFA","value":"","leader":"127.0.0.1:12298","timestamp":1799216168072715,"version":"01MBMT7Z4828Q4SP3M3F4GMRFA"}],"keys/deleted":[{"key":"keys/deleted","id":"01MBMT7Z4J1MVN4Z3ASKGQ1MBS","value":"","leader":"127.0.0.1:12298","timestamp":1799216168083006,"version":"01MBMT7Z4J1MVN4Z3ASKGQ1MBS","deleted":true},{"key":"keys/deleted","id":"01MBMT7Z4B5Z94VQPERN1QYASS","value":"v","leader":"127.0.0.1:12298","timestamp":1799216168076160,"version":"01MBMT7Z4B5Z94VQPERN1QYASS"}],"keys/purged":[{"key":"keys/purged","id":"01MBMT7Z4M2CQFCE5XH82HMCCN","value":"","leader":"127.0.0.1:12298","timestamp":1799216168085102,"version":"01MBMT7Z4M2CQFCE5XH82HMCCN","deleted":true}],"keys/moved":[{"key":"keys/moved","id":"01MBMT7Z4P8GZHJHM844Y4WA3X","value":"","leader":"127.0.0.1:12298","timestamp":1799216168087368,"version":"01MBMT7Z4P8GZHJHM844Y4WA3X","deleted":true},{"key":"keys/moved","id":"01MBMT7Z4G6A76WCPNVABE328J","value":"v","leader":"127.0.0.1:12298","timestamp":1799216168080254,"version":"01MBMT7Z4G6A76WCPNVABE328J"}],"keys/new":[{"key":"keys/new","id":"01MBMT7Z4P8GZHJHM844Y4WA3X","value":"v","leader":"127.0.0.1:12298","timestamp":1799216168087367,"version":"01MBMT7Z4P8GZHJHM844Y4WA3X"}],"keys/lasting":[{"key":"keys/lasting","id":"01MBMT7Z4W1304ZC1K4K7BY620","value":"v","leader":"127.0.0.1:12298","timestamp":1799216168093328,"version":"01MBMT7Z4W1304ZC1K4K7BY620","ttlMs":3600000}]},"lockToken":"1799216168114293","shard":{"name":"hedge/spindle/shard/hedgerow/10","token":"1799216168248273"},"interruptedTime":"2027-01-06T06:16:10.000Z","runs":[{"time":"2027-01-06T06:16:12.000Z","began":"2027-01-06T06:16:12.012Z","ended":"2027-01-06T06:16:12.033Z","attempt":1,"node":"writer","outcome":"ok","error":null,"manual":false}],"schedules":[{"name":"done","cron":"0 0 1 1 *","timeZone":"UTC","pausedAt":null},{"name":"interrupted","cron":"0 0 1 1 *","timeZone":"UTC","pausedAt":null},{"name":"interval","cron":"@every 6h","timeZone":"UTC","pausedAt":null},{"name":"paused","cron":"30 6 * * *","timeZone":"Europe/Berlin","pausedAt":"2027-01-06T06:16:12.102Z"}],"alarmTime":"2027-01-06T07:16:12.132Z"}}
+PRAGMA journal_mode = wal;
+PRAGMA application_id = 1212434258;
+PRAGMA user_version = 1;
+CREATE TABLE hedgerow_meta (
+    name TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE "locktable" (
+    name TEXT PRIMARY KEY, heartbeat INTEGER, boot TEXT, token INTEGER, writer TEXT,
+    lease INTEGER) STRICT, WITHOUT ROWID;
+CREATE TABLE "logtable" (
+      timestamp INTEGER PRIMARY KEY, key TEXT NOT NULL, id TEXT NOT NULL,
+      value TEXT NOT NULL, leader TEXT NOT NULL) STRICT;
+CREATE UNIQUE INDEX "logtable_by_id" ON "logtable" (id, key);
+CREATE INDEX "logtable_by_key" ON "logtable" (key);
+INSERT INTO hedgerow_meta VALUES ('last_token', 1799216172209111);
+INSERT INTO hedgerow_meta VALUES ('token_bound/an-earlier-boot', 1799216178012681);
+INSERT INTO hedgerow_meta VALUES ('wal', 4201646500494149);
+INSERT INTO hedgerow_meta VALUES ('wal_base', 0);
+INSERT INTO hedgerow_meta VALUES ('wal_confirmed', 4201646500494149);
+INSERT INTO locktable VALUES ('hedge/spindle/lockname/hedgerow', 1057714834, 'an-earlier-boot', 1799216168012681, '127.0.0.1:12298', 4000);
+INSERT INTO locktable VALUES ('hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', 5, NULL, NULL, '{"address":"127.0.0.1:12298","endpoint":"127.0.0.1:12298","incarnation":1799216167904,"missing":[],"revision":1}', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/lease/hedgerow', NULL, NULL, NULL, '4000', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/log-format', NULL, NULL, NULL, '2', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/shards/hedgerow', NULL, NULL, NULL, '13 rendezvous', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/setting/state-prefixes/hedgerow', NULL, NULL, NULL, '["carts/","versioned/"]', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/0', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/1', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/10', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/11', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/12', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/2', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/3', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/4', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/5', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/6', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/7', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/8', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedge/spindle/shard/hedgerow/9', NULL, NULL, 1799216168248273, 'hedge/spindle/session/hedgerow/01MBMT7Z20530KTEWVBBBDVR3H', NULL);
+INSERT INTO locktable VALUES ('hedgerow/ephemeral/127.0.0.1:12298/01MBMT835FADRH3NJD4DSNN33X', 1057882943, 'an-earlier-boot', 1799216172209111, '127.0.0.1:12298', 4000);
+INSERT INTO locktable VALUES ('jobs', 1057814917, 'an-earlier-boot', 1799216168114293, '127.0.0.1:12298', 4000);
+INSERT INTO locktable VALUES ('schedule/done', 0, 'an-earlier-boot', 1799216172003806, '127.0.0.1:12298', 9000);
+INSERT INTO locktable VALUES ('schedule/interrupted', 1055675180, 'an-earlier-boot', 1799216170001349, '127.0.0.1:12298', 9000);
+INSERT INTO locktable VALUES ('schedule/interval', 0, 'an-earlier-boot', 1799216172068847, '127.0.0.1:12298', 9000);
+INSERT INTO locktable VALUES ('schedule/paused', 0, 'an-earlier-boot', 1799216172101451, '127.0.0.1:12298', 9000);
+INSERT INTO logtable VALUES (1799216168056102, 'keys/history', '1', 'first', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168064824, 'keys/history', '2', 'two
+lines of "€"', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168067245, '__hedgerow/trimmed', '-', '{"carts/":{"limit":0,"trimmed":0,"lastTombstone":0,"erased":0},"__alarms/carts/":{"limit":0,"trimmed":1799216168056102,"lastTombstone":0,"erased":0},"versioned/":{"limit":0,"trimmed":1799216168056102,"lastTombstone":0,"erased":0},"__alarms/versioned/":{"limit":0,"trimmed":1799216168064824,"lastTombstone":0,"erased":0}}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168069596, 'keys/register', '-', 'newer', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168072715, 'grüße/🦔 "''\ kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk', '01MBMT7Z4828Q4SP3M3F4GMRFA', '', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168076160, 'keys/deleted', '01MBMT7Z4B5Z94VQPERN1QYASS', 'v', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168077378, 'keys/purged', '01MBMT7Z4DA9SD3XCB0ZFZXQ4Z', 'v', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168080254, 'keys/moved', '01MBMT7Z4G6A76WCPNVABE328J', 'v', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168083006, 'keys/deleted', '01MBMT7Z4J1MVN4Z3ASKGQ1MBS', '', '127.0.0.1:12298 deleted');
+INSERT INTO logtable VALUES (1799216168085102, 'keys/purged', '01MBMT7Z4M2CQFCE5XH82HMCCN', '', '127.0.0.1:12298 purged');
+INSERT INTO logtable VALUES (1799216168085103, '__hedgerow/due/purge/keys/purged', '01MBMT7Z4M2CQGVR0160H42CNX', '{"key":"keys/purged","id":"01MBMT7Z4M2CQFCE5XH82HMCCN"}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168087367, 'keys/new', '01MBMT7Z4P8GZHJHM844Y4WA3X', 'v', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168087368, 'keys/moved', '01MBMT7Z4P8GZHJHM844Y4WA3X', '', '127.0.0.1:12298 deleted');
+INSERT INTO logtable VALUES (1799216168093328, 'keys/lasting', '01MBMT7Z4W1304ZC1K4K7BY620', 'v', '127.0.0.1:12298 ttl=3600000');
+INSERT INTO logtable VALUES (1799216168093329, '__hedgerow/due/ttl/keys/lasting', '-', '{"key":"keys/lasting","id":"01MBMT7Z4W1304ZC1K4K7BY620","ttlMs":3600000}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168106891, '__hedge/semaphore/exports', 'limit=1', 'delete-on-empty', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216168106892, '__caller=127.0.0.1:12298', '__hedge/semaphore/exports', '{"owner":"127.0.0.1:12298","holder":"127.0.0.1:12298","incarnation":1799216167904,"grant":"01MBMT7Z51AH0HMQXMFXKS9K9J","cluster":"hedgerow"}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216170004552, '__schedule/state/interrupted', '-', '{"cron":"0 0 1 1 *","timeZone":"UTC","since":1799216168261,"declaredBy":"127.0.0.1:12298","progress":{"time":1799216170000,"attempt":1,"done":false},"crashes":0,"failures":0,"runs":[{"time":1799216170000,"attempt":1,"node":"writer","began":1799216170003,"token":"1799216170001349","host":"127.0.0.1:12298"}],"retries":0}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216170008702, 'schedule/interrupted', '-', '{"time":1799216170000,"attempt":1,"done":false}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172041267, '__schedule/state/done', '-', '{"cron":"0 0 1 1 *","timeZone":"UTC","since":1799216170014,"declaredBy":"127.0.0.1:12298","progress":{"time":1799216172000,"attempt":1,"done":true},"crashes":0,"failures":0,"runs":[{"time":1799216172000,"attempt":1,"node":"writer","began":1799216172012,"token":"1799216172003806","ended":1799216172033,"outcome":"ok"}],"lastSuccess":1799216172033}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172069310, 'schedule/done', '-', '{"time":1799216172000,"attempt":1,"done":true}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172079241, '__schedule/state/interval', '-', '{"cron":"00 00 29 02 *","timeZone":"UTC","since":1799216172052,"declaredBy":"0.6.0","progress":{"time":1799216172052,"attempt":0,"done":true},"crashes":0,"failures":0,"runs":[],"masked":{"cron":"@every 6h","declaredBy":"127.0.0.1:12298"}}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172087536, 'schedule/interval', '-', '{"time":1799216172052,"attempt":0,"done":true}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172087537, 'schedule/paused', '-', '{"time":1799216172062,"attempt":0,"done":true}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172106723, '__schedule/state/paused', '-', '{"cron":"30 6 * * *","timeZone":"Europe/Berlin","since":1799216172062,"declaredBy":"127.0.0.1:12298","progress":{"time":1799216172062,"attempt":0,"done":true},"crashes":0,"failures":0,"runs":[],"pause":{"from":1799216172102},"retryAt":253402300799000}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172133075, 'carts/later', '01MBMT83346N22QV1YXT88VG7T', '{"items":["3600000"]}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172133076, '__alarms/carts/later', '01MBMT83346N22QV1YXT88VG7T', '{"at":1799219772132}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172147678, 'carts/later', '01MBMT833FE49KADTEAX3XT9BM', '{"items":["3600000","tea"]}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172156196, 'versioned/1', '01MBMT833VBX5S7RAZNNT9AHRZ', '{"__hedgerow_version":2,"items":["tea"]}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172159396, 'carts/due', '01MBMT833Y3BMAECPMAZHE3YF2', '{"items":["1"]}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172159397, '__alarms/carts/due', '01MBMT833Y3BMAECPMAZHE3YF2', '{"at":1799216172160}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172176238, '__alarms/carts/due', '01MBMT834FECC334WH5VQKPA7X', '{"at":1799216173471,"attempts":1,"unended":1}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172202080, '__alarms/carts/due', '01MBMT835168A0HBG0DCVNE36E', '{"at":1799216173510,"attempts":1,"error":"the shop is down"}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172218803, 'ending/ephemeral', '01MBMT835E3ZXNNK21T4QMPYW7', 'v', '127.0.0.1:12298 ephemeral');
+INSERT INTO logtable VALUES (1799216172218804, '__hedgerow/due/ephemeral/ending/ephemeral', '-', '{"key":"ending/ephemeral","id":"01MBMT835E3ZXNNK21T4QMPYW7","fence":{"name":"hedgerow/ephemeral/127.0.0.1:12298/01MBMT835FADRH3NJD4DSNN33X","token":1799216172209111}}', '127.0.0.1:12298');
+INSERT INTO logtable VALUES (1799216172223521, 'ending/ttl', '01MBMT835YCXKK4HVSPJRKH2WY', 'v', '127.0.0.1:12298 ttl=3000');
+INSERT INTO logtable VALUES (1799216172223522, '__hedgerow/due/ttl/ending/ttl', '-', '{"key":"ending/ttl","id":"01MBMT835YCXKK4HVSPJRKH2WY","ttlMs":3000}', '127.0.0.1:12298');

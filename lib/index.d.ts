@@ -1139,10 +1139,10 @@ interface RunInfo {
 }
 interface ScheduleInfo {
     readonly name: string;
-    /** The cron expression. Empty if only nodes of an older release without histories have run the schedule. */
+    /** The cron expression. */
     readonly cron: string;
     readonly timeZone: string;
-    /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt` or `legacyHolder`. */
+    /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt`. */
     readonly next: Date | null;
     /** When `pauseSchedule` paused the schedule; null unless it is paused. */
     readonly pausedAt: Date | null;
@@ -1150,11 +1150,6 @@ interface ScheduleInfo {
     readonly lastSuccess: Date | null;
     /** The last 10 entries of the history, newest first. */
     readonly runs: readonly RunInfo[];
-    /**
-     * Address of a node of an older release without histories that holds the schedule's lock; else null. That node's
-     * expression and rules apply, and its runs are not recorded.
-     */
-    readonly legacyHolder: string | null;
 }
 
 /**
@@ -1528,7 +1523,7 @@ interface Cluster extends AsyncDisposable {
      * schedule's next time.
      *
      * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
-     * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+     * within 5 s.
      *
      * @example
      * for (const { name, runs } of await cluster.schedules()) {
@@ -1541,7 +1536,7 @@ interface Cluster extends AsyncDisposable {
      * but is not retried. Times within the pause are recorded as `skipped`. `runSchedule` still runs the job. Returns the
      * schedule. A second call changes nothing.
      *
-     * Throws `not_found` for an unknown schedule, and `not_supported` while a member has a release before 0.5.0.
+     * Throws `not_found` for an unknown schedule.
      *
      * @example
      * for (const { name, runs } of await cluster.schedules()) {
@@ -3041,7 +3036,7 @@ declare class Hedgerow implements HedgerowNode {
      * Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id. It waits
      * for the key's running handler, by default for up to 30 s, and fires no alarm. A later call creates the actor again,
      * even the retry of a call with an id, so stop its callers first. After an error, call it again. Throws
-     * `invalid_argument` for a key that is no actor, and `not_supported` if the key's owner is older than 0.9.0.
+     * `invalid_argument` for a key that is no actor.
      *
      * @example
      * await using node = await Hedgerow.start({ keyStates: { "subs/": keyState({ initial: {}, onMessage() {} }) } });

@@ -21,7 +21,7 @@ export const FILE_KIND_RULES: readonly ChangeRule[] = [
 ];
 
 /** The list of the files that decode data, and the texts of errors that releases match. */
-const FOR_ALL_SOURCE = ["fuzz/decoders", "process/error-texts"];
+const FOR_ALL_SOURCE = ["fuzz/decoders"];
 
 /** A change in these folders of src chooses the quick tests, the folders' slow unit tests, FOR_ALL_SOURCE and `tests`. */
 function inSource(folders: string, ...tests: string[]): ChangeRule {

@@ -18,8 +18,8 @@ const (
 	StateSuspect = "suspect"
 )
 
-// ScheduleStatus is a schedule of the cluster. It has the fields Name, Cron, TimeZone, Next, LastSuccess, PausedAt,
-// LegacyHolder and Runs. A time is nil if there is none, and its AsTime returns a [time.Time].
+// ScheduleStatus is a schedule of the cluster. It has the fields Name, Cron, TimeZone, Next, LastSuccess, PausedAt
+// and Runs. A time is nil if there is none, and its AsTime returns a [time.Time].
 type ScheduleStatus = pb.ScheduleStatus
 
 // RunStatus is an entry of a schedule's history. It has the fields Time, Attempt, Node, Began, Ended, Outcome, Error,

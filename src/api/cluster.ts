@@ -429,7 +429,7 @@ export interface Cluster extends AsyncDisposable {
    * schedule's next time.
    *
    * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
-   * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+   * within 5 s.
    *
    * @example
    * for (const { name, runs } of await cluster.schedules()) {
@@ -442,7 +442,7 @@ export interface Cluster extends AsyncDisposable {
    * but is not retried. Times within the pause are recorded as `skipped`. `runSchedule` still runs the job. Returns the
    * schedule. A second call changes nothing.
    *
-   * Throws `not_found` for an unknown schedule, and `not_supported` while a member has a release before 0.5.0.
+   * Throws `not_found` for an unknown schedule.
    *
    * @example
    * for (const { name, runs } of await cluster.schedules()) {

@@ -80,10 +80,10 @@ export interface RunInfo {
 
 export interface ScheduleInfo {
   readonly name: string;
-  /** The cron expression. Empty if only nodes of an older release without histories have run the schedule. */
+  /** The cron expression. */
   readonly cron: string;
   readonly timeZone: string;
-  /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt` or `legacyHolder`. */
+  /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt`. */
   readonly next: Date | null;
   /** When `pauseSchedule` paused the schedule; null unless it is paused. */
   readonly pausedAt: Date | null;
@@ -91,9 +91,4 @@ export interface ScheduleInfo {
   readonly lastSuccess: Date | null;
   /** The last 10 entries of the history, newest first. */
   readonly runs: readonly RunInfo[];
-  /**
-   * Address of a node of an older release without histories that holds the schedule's lock; else null. That node's
-   * expression and rules apply, and its runs are not recorded.
-   */
-  readonly legacyHolder: string | null;
 }

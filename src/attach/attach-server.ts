@@ -14,7 +14,6 @@ import type { Family } from "../observe/families.ts";
 import { trueKeys } from "../portable/true-keys.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
-import { olderMemberError } from "../states/state-versions.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
@@ -137,14 +136,9 @@ export class AttachServer {
 
   attach(request: wire.AttachRequest): MessageInitShape<typeof wire.AttachResponseSchema> {
     if (this.#isStopping) throw stoppingError();
-    const named = request.stateHandlers?.handlers ?? [];
-    const stateHandlers = new ProcessStateHandlers(named);
+    const stateHandlers = new ProcessStateHandlers(request.stateHandlers?.handlers ?? []);
     const unserved = this.unservedError(stateHandlers);
     if (unserved !== null && request.allowsUnserved !== true) throw unserved;
-    for (const { prefix, version = 1 } of named) {
-      const refusal = olderMemberError(prefix, version, this.node.members());
-      if (refusal !== null) throw refusal;
-    }
     const { address, name, lockName, sharding, limits, logger } = this.node.config;
     const { id, leaseMs } = this.attachments.add(request.process, stateHandlers);
     if (unserved !== null) {

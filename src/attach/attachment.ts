@@ -108,7 +108,7 @@ export class Attachment {
     this.#sequence = sequence;
     const { leads, owns, handlesSend, handlesBroadcast, handlesKey } = roles;
     const { handlesStream = false, handlesStreamBroadcast = false } = roles;
-    // Clients before 0.6.0 do not report their tasks. Without a handler, a process leads only for a task.
+    // A process of the plain protocol need not report its tasks. Without a handler, a process leads only for a task.
     const hasLeaderTask = leads && (roles.hasLeaderTask || !(handlesSend || handlesStream));
     this.#roles = {
       leads,

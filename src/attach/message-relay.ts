@@ -174,7 +174,7 @@ export class MessageRelay {
     const { clock, random } = this.options.runtime;
     const { id, attempt, from, signal, timeoutMs } = context;
     return {
-      // Nodes of older releases and of Go's hedge may send neither id nor attempt.
+      // Go's hedge sends neither id nor attempt.
       fields: {
         kind,
         data,

@@ -10,7 +10,6 @@ import type {
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { isOlderExit } from "./older-texts.ts";
 
 /** Bytes after which a response takes no further delivery. A process begins no handler before the whole response has come. */
 const RESPONSE_BYTES = 256 * 1024;
@@ -291,7 +290,7 @@ function outcomeOf(given: DeliveryResult): DeliveryOutcome {
   if (rejection !== undefined) return { case: "rejection", value: rejection };
   if (result.case === "refused") return result;
   if (result.case === "failure")
-    return { ...result, hasExited: hasExited ?? isOlderExit(result.value), wasInterrupted };
+    return { ...result, hasExited: hasExited ?? false, wasInterrupted };
   return { case: "reply", value: result.value ?? EMPTY, change };
 }
 

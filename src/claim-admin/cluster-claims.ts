@@ -13,7 +13,6 @@ import type { Lease } from "../lease/lease.ts";
 import { fenceRowName, nameOfRow } from "../lease/row-name.ts";
 import { holderOf, leaseLeftMs, type LockHolder } from "../lease/lock-holder.ts";
 import type { LockQueueServer } from "../lock/lock-queue-server.ts";
-import { isUnknownMethod } from "../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
@@ -72,10 +71,7 @@ export class ClusterClaims {
 
   constructor(private readonly options: ClusterClaimsOptions) {}
 
-  /**
-   * Asks the leader for all claims, or those of one name. Throws `no_leader`, the errors of the call, and
-   * `not_supported` for a leader of the older release 0.1.0 (3ca1cb9).
-   */
+  /** Asks the leader for all claims, or those of one name. Throws `no_leader`, and the errors of the call. */
   async list(name: string, call: CallOptions): Promise<Claims> {
     const { leader, directory, self, runtime, shutdown } = this.options;
     const address = leader();
@@ -85,12 +81,7 @@ export class ClusterClaims {
     if (address === self) return this.#serveList(name, call);
     using operation = new Operation(runtime.clock, "claims", call, DEFAULT_TIMEOUT_MS, shutdown);
     const { reply } = await askLeader(this.options, operation, listClaims, () => ({ name }));
-    const { claims } = reply;
-    if (claims === undefined || name === "") return claims ?? {};
-    // A leader of an older release ignores the name, and lists all claims.
-    const isNamed = (claim: { name: string }) => claim.name === name;
-    const { locks, semaphores } = claims;
-    return { ...claims, locks: locks.filter(isNamed), semaphores: semaphores.filter(isNamed) };
+    return reply.claims ?? {};
   }
 
   /** Needs no leader. */
@@ -107,11 +98,7 @@ export class ClusterClaims {
     const request = () => ({ semaphore, owner });
     // A repeated request could hit the owner's next permit.
     const asked = askLeader(this.options, operation, forwardRevokePermit, request, { repeats: 0 });
-    const { reply } = await asked.catch((error: unknown) => {
-      if (!isUnknownMethod(error)) throw error;
-      const message = "the leader's release cannot revoke permits: update that node";
-      throw new HedgerowError("not_supported", message, { cause: error });
-    });
+    const { reply } = await asked;
     const { holder, freeIn } = reply.revoked ?? {};
     return { holder, freeIn };
   }

@@ -225,31 +225,6 @@ type MethodExamples = {
   changeFeed: Methods["changeFeed"];
   /**
    * @example
-   * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {
-   *   await client.put({ key: "report", value: "done", fence: { name: "nightly", token } });
-   *   break; // releases the lock
-   * }
-   */
-  holdLock: Methods["holdLock"];
-  /**
-   * @example
-   * for await (const { owner } of client.holdSemaphore({ name: "exports", limit: 3, owner: "orders" })) {
-   *   console.log("holds a permit as", owner);
-   *   break; // releases the permit
-   * }
-   */
-  holdSemaphore: Methods["holdSemaphore"];
-  /**
-   * @example
-   * const hold = crypto.randomUUID();
-   * for await (const _ of client.holdLock({ name: "nightly", hold })) {
-   *   const { lease } = await client.keepHold({ hold }); // call again after each quarter of the lease
-   *   break;
-   * }
-   */
-  keepHold: Methods["keepHold"];
-  /**
-   * @example
    * const { token } = await client.acquireLock({ name: "nightly", wait: { seconds: 5n } });
    * const { lease } = await client.acquireLock({ name: "nightly", token }); // a renewal
    */

@@ -130,7 +130,7 @@ export class LogWriter {
     return count;
   }
 
-  /** With `queuedCall`, this node commits by itself: a leader of an older release would not delete the call. */
+  /** With `queuedCall`, this node commits by itself: `Commit` cannot carry the deletion of the call. */
   transact(
     transaction: Transaction,
     options: TransactionOptions = {},

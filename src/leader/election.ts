@@ -41,7 +41,7 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly lockName: string;
   /** Whether this node only tracks the leader. It neither contends nor asks a leader to yield. */
   readonly passive?: boolean | undefined;
-  /** Lease to assume for a leader whose row has none, as older releases and Go's hedge write it. Default: `leaseMs`. */
+  /** Lease to assume for a leader whose row has none, as Go's hedge writes it. Default: `leaseMs`. */
   readonly assumedLeaseMs?: number | undefined;
   /** false only in the tests' control binary: no deadline checks and no fencing. */
   readonly protections: boolean;

@@ -3,7 +3,6 @@ import { HedgerowError, type LeaderHint, messageOf, usageError } from "../errors
 import { PeerService, type ResignLeaderRequest } from "../gen/hedgerow/v1/peer_pb.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { leaderCallTimeoutMs } from "../lease/timing.ts";
-import { isUnknownMethod } from "../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import {
@@ -86,14 +85,9 @@ export class LeaderHandover {
     const request = { to, token: BigInt(token === undefined ? 0 : parseToken("token", token)) };
     using operation = new Operation(runtime.clock, "stepDown", call, timeoutMs, shutdown);
     // A retry could reach the next leader, and make it step down too.
-    const asked = callLeader(operation, this.options, { repeats: 0 }, (leader, attempt) =>
+    const reply = await callLeader(operation, this.options, { repeats: 0 }, (leader, attempt) =>
       operation.race(this.#askToResign(leader, request, attempt)),
     );
-    const reply = await asked.catch((error: unknown) => {
-      if (!isUnknownMethod(error)) throw error;
-      const message = "the leader's release cannot step down: restart that node instead";
-      throw new HedgerowError("not_supported", message, { cause: error });
-    });
     const { address: former } = reply;
     if (reply.stays) return { former, leader: former, token: String(reply.token) };
     using successor = this.#watchSuccessor(Number(reply.token));

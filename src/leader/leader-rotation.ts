@@ -1,6 +1,5 @@
 import { errorFields } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
-import { isUnknownMethod } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import type { SettingStore } from "../store/ports.ts";
 import type { LeaderHandover, LeaderHandoverOptions } from "./leader-handover.ts";
@@ -112,17 +111,9 @@ export class LeaderRotation {
     const { peers } = this.options;
     const { listProcesses, examine } = PeerService.method;
     const call = { timeoutMs: ASK_TIMEOUT_MS };
-    const listed = await peers.unary(member, listProcesses, {}, call).catch((error: unknown) => {
-      if (isUnknownMethod(error)) return null; // an older release, without `--attach`
-      throw error;
-    });
-    if (listed?.hasLeaderTask === true) return true;
-    const processes = listed?.node?.processes;
-    if (processes?.some(({ active }) => active.includes("leadership")) === false) return false;
+    const listed = await peers.unary(member, listProcesses, {}, call);
+    if (listed.node !== undefined) return listed.hasLeaderTask;
     const { condition } = await peers.unary(member, examine, {}, call);
-    const handlers = condition?.role?.leaderHandlers;
-    if (handlers === undefined) return false;
-    // A node of 0.5.0 does not know its process's tasks. Without a handler, a process leads only for a task.
-    return processes === undefined ? handlers.includes("whileLeader") : handlers.length === 0;
+    return condition?.role?.leaderHandlers.includes("whileLeader") === true;
   }
 }

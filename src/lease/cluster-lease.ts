@@ -3,7 +3,7 @@ import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { validLease } from "../store/store-rules.ts";
 import type { LockRow, Store } from "../store/ports.ts";
-import { OLDER_RELEASE_LEASE_MS } from "./older-release.ts";
+import { GO_DEFAULT_LEASE_MS } from "./go-timing.ts";
 import { lockRowName } from "./row-name.ts";
 import { leaseTiming } from "./timing.ts";
 
@@ -48,7 +48,7 @@ export async function readLease(options: Omit<ClusterLeaseOptions, "clock">): Pr
 export async function agreeOnLease(options: ClusterLeaseOptions): Promise<ClusterLease> {
   const { store, clock, lockName, givenMs, onWait } = options;
   const setting = settingOf(lockName);
-  const assumedMs = givenMs ?? OLDER_RELEASE_LEASE_MS;
+  const assumedMs = givenMs ?? GO_DEFAULT_LEASE_MS;
   /** The row's heartbeat (null: no row), and the time since which it has been the same and without a holder. */
   let heartbeatId: string | null | undefined;
   let since = 0;
@@ -85,9 +85,8 @@ function settingOf(lockName: string): string {
 function currentLease(row: LockRow | null, stored: string | null, givenMs: number | null) {
   const settingMs = validLease(stored === null ? null : Number(stored));
   if (row === null) return { leaseMs: settingMs, holder: null };
-  const rowMs = row.leaseMs ?? givenMs ?? OLDER_RELEASE_LEASE_MS;
+  const rowMs = row.leaseMs ?? givenMs ?? GO_DEFAULT_LEASE_MS;
   const isExpired = row.ageMs !== null && row.ageMs >= leaseTiming(rowMs).takeoverAgeMs;
-  // Nodes of the older release 0.1.0 (3ca1cb9) lead without reading the setting.
   if (isExpired) return { leaseMs: settingMs ?? rowMs, holder: null };
   // The lease of Go's hedge is unknown, and must not replace that of the running nodes.
   if (row.isGoTerm === true) return { leaseMs: givenMs ?? settingMs ?? rowMs, holder: null };

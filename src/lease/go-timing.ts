@@ -11,3 +11,6 @@ const BESIDE_GO_RENEW_MS = 5_000 / 3;
 export function besideGo(timing: LeaseTiming): LeaseTiming {
   return { ...timing, renewEveryMs: Math.min(timing.renewEveryMs, BESIDE_GO_RENEW_MS) };
 }
+
+/** Default lease of Go's hedge, which stores no lease in the lock's row. Stored data of 0.1.0 on Spanner has none either. */
+export const GO_DEFAULT_LEASE_MS = 30_000;

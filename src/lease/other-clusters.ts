@@ -3,7 +3,7 @@ import { sleep } from "../runtime/operation.ts";
 import type { CallOptions, Clock } from "../runtime/runtime.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import { LOCK_ROW_PREFIX } from "../store/reserved-names.ts";
-import { OLDER_RELEASE_LEASE_MS } from "./older-release.ts";
+import { GO_DEFAULT_LEASE_MS } from "./go-timing.ts";
 import { lockRowName } from "./row-name.ts";
 import { leaseTiming } from "./timing.ts";
 
@@ -86,5 +86,5 @@ function mayBeHeld(row: LockRow): boolean {
 }
 
 function takeoverAgeMs({ leaseMs }: LockRow): number {
-  return leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS).takeoverAgeMs;
+  return leaseTiming(leaseMs ?? GO_DEFAULT_LEASE_MS).takeoverAgeMs;
 }

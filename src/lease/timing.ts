@@ -11,7 +11,7 @@ export interface LeaseTiming {
   readonly takeoverAgeMs: number;
   /** Pause after a failed call, before jitter. */
   readonly retryMs: number;
-  /** Lease to assume for a holder whose row has none, as older releases and Go's hedge write it. */
+  /** Lease to assume for a holder whose row has none, as Go's hedge writes it. */
   readonly assumedLeaseMs: number;
 }
 

@@ -69,8 +69,8 @@ export class LockQueueClient {
   readonly #queries: TickBatcher<QueueQuery>;
   readonly #reservations: TickBatcher<PendingReservation>;
   readonly #releases: TickBatcher<ReleaseReport>;
-  /** Fencing token of the last leader that lacked the methods for many locks. */
-  #olderLeader: number | null = null;
+  /** Fencing token of the last leader that lacked the methods for many locks, as Go's hedge does. */
+  #goLeaderToken: number | null = null;
 
   constructor(private readonly options: LeaderAccess) {
     const { clock } = options.runtime;
@@ -137,10 +137,10 @@ export class LockQueueClient {
     );
   }
 
-  /** Whether a leader is known, and is not known to be of an older release. */
+  /** Whether a leader is known, and is not known to be Go's hedge. */
   #hasCurrentLeader(): boolean {
     const { leader } = this.options.directory;
-    return leader !== null && leader.token !== this.#olderLeader;
+    return leader !== null && leader.token !== this.#goLeaderToken;
   }
 
   async #findQueues(batch: readonly QueueQuery[]): Promise<void> {
@@ -213,7 +213,7 @@ export class LockQueueClient {
     } catch (error) {
       // A leader that lacks reservations may still have the methods for many locks.
       const isUnknown = HedgerowError.is(error, "not_found", "not_supported");
-      if (isUnknown && method.name !== reservePositions.name) this.#olderLeader = leader;
+      if (isUnknown && method.name !== reservePositions.name) this.#goLeaderToken = leader;
       const fields = { method: method.name, ...errorFields(error) };
       if (fields.code !== "canceled") logger.debug("cannot reach the lock queues", fields);
       return null;

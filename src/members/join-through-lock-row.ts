@@ -43,7 +43,7 @@ export async function joinThroughLockRow(options: LockRowJoinOptions): Promise<v
   // Any program may have written the row, so the address is checked.
   const isReachable = ageMs !== Infinity && isAddress(writer) && writer !== address;
   if (row.isGoTerm === true) {
-    // The holder may be a Hedgerow node of an older release whose marker a Go process has deleted.
+    // The holder may be a Hedgerow node whose marker a Go process has deleted.
     const nodes = [...(isReachable ? [writer] : []), ...(await election.discovery.search())];
     await Promise.all(nodes.map((node) => joining.meetQuietly(node)));
     return;

@@ -45,11 +45,6 @@ export class MemberGroups {
     return this.list().some((member) => member.address === address && !isActive(member));
   }
 
-  /** The release of the member at this address; undefined if the member reports none. */
-  releaseOf(address: string): string | undefined {
-    return this.list().find((member) => member.address === address)?.release;
-  }
-
   /** Incarnations of the members at this address. A previous process may still count as a member. */
   incarnationsAt(address: string): number[] {
     const members = this.list().filter((member) => member.address === address);

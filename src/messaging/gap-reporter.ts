@@ -1,4 +1,4 @@
-import { HedgerowError, messageOf } from "../errors.ts";
+import { messageOf } from "../errors.ts";
 import { BroadcastService } from "../gen/hedgerow/v1/broadcasts_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
@@ -46,7 +46,6 @@ export class GapReporter {
         await peers.unary(address, reportGap, {}, { timeoutMs: ATTEMPT_MS });
         return;
       } catch (error) {
-        if (HedgerowError.is(error, "not_supported")) return; // an older release has no attached process
         logger.debug("gap not reported", { member: address, error: messageOf(error) });
         await sleep(runtime.clock, PAUSE_MS, shutdown).catch(() => {}); // a stop ends the loop
       }

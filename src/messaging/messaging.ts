@@ -185,7 +185,7 @@ export class Messaging {
     return { ...message, data: new Uint8Array(message.data) };
   }
 
-  /** Checks the size of a reply here too, since nodes of an older release ignore the limit. */
+  /** Checks the size of a reply here too, since Go's hedge ignores the limit. */
   #reply({ data }: { readonly data: Uint8Array }): Uint8Array {
     return messageBytes("reply", data, this.#maxBytes);
   }

@@ -68,7 +68,7 @@ export interface StreamsOptions extends MessagingOptions {
   readonly memory?: ClientMemory | undefined;
   /**
    * Resolves when `onStream` can take a stream. Its error refuses the stream, which the sender may then retry. The sender
-   * waits for `timeoutMs`, which an older release does not tell.
+   * waits for `timeoutMs`.
    */
   readonly beforeStream?:
     ((signal: AbortSignal, timeoutMs?: number) => Promise<unknown> | undefined) | undefined;

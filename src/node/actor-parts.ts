@@ -1,4 +1,3 @@
-import type { MemberInfo } from "../api/index.ts";
 import type { StepRunner } from "../api/step-runner.ts";
 import type { Log } from "../keys/log.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
@@ -40,17 +39,15 @@ interface ActorPartsOptions extends PartContext {
   readonly requireOwners: () => Owners;
   /** Calls the service's handlers. Undefined if the service has no actors. */
   readonly runner: StepRunner | undefined;
-  readonly members: () => readonly MemberInfo[];
   readonly traceCall: TraceCall | undefined;
 }
 
 export function createActorParts(options: ActorPartsOptions): ActorParts {
-  const { access, groups, add, store, log, owners, runner, members, traceCall } = options;
-  const releaseOf = (member: string) => groups.releaseOf(member);
+  const { access, add, store, log, owners, runner, traceCall } = options;
   const stepMetrics = new StepMetrics();
   const shared = { ...access, log, inbox: store?.inbox };
   const keySteps =
-    owners && new KeySteps({ ...shared, owners, runner, members, metrics: stepMetrics, traceCall });
+    owners && new KeySteps({ ...shared, owners, runner, metrics: stepMetrics, traceCall });
 
   let actors: ActorAdmin | null = null;
   let alarms: Alarms | null = null;
@@ -58,10 +55,10 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     const stored = { ...shared, store: store.log };
     const owned = keySteps?.ownedActors ?? null;
     actors = add(new ActorAdmin({ ...stored, owners: options.requireOwners, owned }));
-    alarms = add(new Alarms({ ...stored, owners, steps: keySteps, actors, releaseOf }));
+    alarms = add(new Alarms({ ...stored, owners, steps: keySteps, actors }));
   }
 
-  const { inboxMetrics, ...inboxParts } = createInboxParts(options, keySteps, releaseOf);
+  const { inboxMetrics, ...inboxParts } = createInboxParts(options, keySteps);
   return {
     keySteps,
     actors,
@@ -85,7 +82,6 @@ function restoreHoldMetrics({ isHeld }: RestoreHold): Family[] {
 function createInboxParts(
   { access, add, config, store, log, owners }: ActorPartsOptions,
   keySteps: KeySteps | null,
-  releaseOf: (member: string) => string | undefined,
 ): Pick<ActorParts, "inbox" | "inboxAdmin"> & { readonly inboxMetrics: InboxMetrics } {
   const { runtime, logger, leadership } = access;
   const { clock } = runtime;
@@ -93,7 +89,7 @@ function createInboxParts(
   let inbox: NodeInbox | null = null;
   if (store?.inbox !== undefined && attempts !== undefined && owners !== null) {
     const prefixes = log.statePrefixes;
-    inbox = new NodeInbox({ ...access, inbox: store.inbox, attempts, owners, prefixes, releaseOf });
+    inbox = new NodeInbox({ ...access, inbox: store.inbox, attempts, owners, prefixes });
   }
   add({ routes: NodeInbox.routes(inbox) });
 

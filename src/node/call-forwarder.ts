@@ -8,7 +8,7 @@ import { HedgerowError } from "../errors.ts";
 import { ForwardService } from "../gen/hedgerow/v1/forward_pb.ts";
 import { Liveness } from "../members/member.ts";
 import type { LivenessSince } from "../members/table.ts";
-import { isRefusedConnection, isUnknownMethod } from "../rpc/errors.ts";
+import { isRefusedConnection } from "../rpc/errors.ts";
 import { decodeAndKeep, encodeKept, freeKept } from "../rpc/kept-encoding.ts";
 import {
   type Address,
@@ -118,8 +118,6 @@ export class CallForwarder {
       freeKept(request); // after a failure the link may still be sending it
       return decodeAndKeep(method.output, data);
     } catch (error) {
-      // An older release issues no ids, so the process that issued this one has been replaced.
-      if (isUnknownMethod(error)) throw goneError(noun, address);
       // A client would take these codes to describe the called node.
       if (HedgerowError.is(error, "unavailable", "outcome_unknown", "stopped", "wrong_cluster"))
         throw this.#noResponseError(noun, address, error);

@@ -117,8 +117,7 @@ export class ClusterReporter {
       return { member, report: { ...(condition && { condition }), clockAheadMs } };
     } catch (error) {
       const { code } = HedgerowError.from(error);
-      // Nodes of the older release 0.1.0 (3ca1cb9) report an unknown method as `not_found`.
-      return { member, report: { error: code === "not_found" ? "not_supported" : code } };
+      return { member, report: { error: code } };
     }
   }
 

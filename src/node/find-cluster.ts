@@ -1,5 +1,5 @@
 import { agreeOnLease } from "../lease/cluster-lease.ts";
-import { findLockName } from "../lease/older-release.ts";
+import { findLockName } from "../lease/find-lock-name.ts";
 import { checkQuotedLockName, otherClustersWarning } from "../lease/other-clusters.ts";
 import { findShardCount } from "../owners/cluster-sharding.ts";
 import { ClusterId } from "../peers/cluster-id.ts";

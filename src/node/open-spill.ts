@@ -37,7 +37,7 @@ export function openSpill<Store extends SpillStore>(
   }
 }
 
-/** The text for SpillWrite has this API's field names. The CLI of older releases reads the field and its value from it. */
+/** The text for SpillWrite has this API's field names. */
 function differenceByField({ limit, has, given }: OtherLimit): string {
   const field = `limits.${fieldOf(limit)}`;
   const unit = limit === "expiryMs" ? "s" : "";

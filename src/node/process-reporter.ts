@@ -34,7 +34,7 @@ export interface ProcessReport {
   readonly workers?: WorkerReport | undefined;
 }
 
-/** A member's response. A member that is silent or of an older release has no handler sets. */
+/** A member's response. A member that is silent has no handler sets. */
 interface MemberProcesses {
   readonly address: string;
   /** Absent without `--attach`. */
@@ -158,9 +158,7 @@ export class ProcessReporter {
       return { address, node, handlerSets };
     } catch (error) {
       const { code } = HedgerowError.from(error);
-      // Older releases lack the method, and `--attach`. 0.1.0 (3ca1cb9) reports that as `not_found`.
-      const isOlder = code === "not_supported" || code === "not_found";
-      return { address, node: isOlder ? undefined : { address, error: code }, handlerSets: [] };
+      return { address, node: { address, error: code }, handlerSets: [] };
     }
   }
 }

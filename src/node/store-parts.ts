@@ -181,7 +181,6 @@ export function createStoreParts(options: StorePartsOptions): StoreParts {
     log,
     lockRows: store.lock,
     waits: options.waits,
-    releaseOf: (member) => groups.releaseOf(member),
   });
 
   const parts = { election, handover, rotation, log, locks, semaphores, claims, owners, schedules };

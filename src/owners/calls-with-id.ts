@@ -1,7 +1,6 @@
 // The sender's side of a call with an id. Its owner's side is states/call-records.ts.
 import { HedgerowError } from "../errors.ts";
 import { expiringIdError, isRecordedRejection } from "../portable/call-id.ts";
-import { isUnknownMethod } from "../rpc/errors.ts";
 import { foreignPartsOf } from "../rpc/foreign-parts.ts";
 import type { Operation } from "../runtime/operation.ts";
 
@@ -17,7 +16,6 @@ export async function deliverWithRetry(
   try {
     return await deliver(1, operation);
   } catch (first) {
-    if (isUnknownMethod(first)) throw olderOwnerError(first);
     if (!HedgerowError.is(first, "outcome_unknown") || operation.ended !== null) throw first;
     using shortened = operation.endingAt(retryUntil);
     if (shortened?.ended) throw expiringIdError(first);
@@ -33,9 +31,4 @@ export async function deliverWithRetry(
       throw new HedgerowError("outcome_unknown", message, { cause: first, facts });
     });
   }
-}
-
-function olderOwnerError(cause: unknown): HedgerowError {
-  const problem = "the key's owner is older than 0.8.0, and takes no call with an id";
-  return new HedgerowError("not_supported", `sendToOwner: ${problem}: update that node`, { cause });
 }

@@ -15,7 +15,7 @@ export interface Participant {
   readonly missing: readonly string[];
   /** Set if the node grants its shards to attached processes, which may outlive it. */
   readonly grants?: true | undefined;
-  /** Grows when the process joins or leaves the placement, and orders its announcements. Older releases have none. */
+  /** Grows when the process joins or leaves the placement, and orders its announcements. Absent in stored data of early releases. */
   readonly revision?: number | undefined;
   /** Whether the node is the home of a worker. Absent: the node runs without `--workers`. */
   readonly hasWorker?: boolean | undefined;

@@ -7,10 +7,7 @@ import type { Address } from "../rpc/port.ts";
 
 /** On every request: the cluster's label. */
 const LABEL_HEADER = "hedgerow-label";
-/**
- * On every request and reply: a hash of the database's identity and the lock. The older release 0.1.0 (3ca1cb9) sends
- * none, nor does a node whose identity is incomplete.
- */
+/** On every request and reply: a hash of the database's identity and the lock. A node whose identity is incomplete sends none. */
 const ID_HEADER = "hedgerow-cluster-id";
 /** Like ID_HEADER, with the basic identity of a `ServerHistory`. */
 const BASIC_ID_HEADER = "hedgerow-basic-cluster-id";
@@ -140,10 +137,7 @@ export class ClusterId {
     return this.source.clock.now() - since < FOREIGN_MS;
   }
 
-  /**
-   * Nodes of the older release 0.1.0 (3ca1cb9), and nodes without a store, send no id. Then only the labels are
-   * compared.
-   */
+  /** Nodes without a store send no id. Then only the labels are compared. */
   #isOther(headers: HeaderValues): boolean {
     if (this.#differs(headers, ID_HEADER) ?? this.#differs(headers, BASIC_ID_HEADER)) {
       this.#readAgain();

@@ -1,9 +1,7 @@
 import { HedgerowError } from "../errors.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { peerPathOf } from "../rpc/base-route.ts";
-import { batchRoute } from "./older-releases/batch.ts";
 import { ClusterId } from "./cluster-id.ts";
 import { errorResponse } from "../rpc/errors.ts";
 import type { Isolation } from "./isolation.ts";
@@ -36,8 +34,8 @@ export interface EndpointOptions {
 /**
  * Serves requests from peers, which arrive at a listener, through another server or within the process.
  *
- * `ClusterId` first rejects requests of other clusters. Links then go to the `LinkServer`. Gossip, announcements, and
- * the calls and batches of older releases go to the unary routes.
+ * `ClusterId` first rejects requests of other clusters. Links then go to the `LinkServer`. Gossip and announcements
+ * go to the unary routes.
  */
 export class PeerEndpoint {
   readonly #respond: (
@@ -52,12 +50,10 @@ export class PeerEndpoint {
   constructor(private readonly options: EndpointOptions) {
     const { clock, logger, routes, traffic = new Traffic() } = options;
     const shared = { clock, logger, traffic };
-    const inBatches = routes.filter(({ method }) => method === PeerService.method.append);
     const unary = unaryRoutes({
       ...shared,
       routes,
       pathOf: peerPathOf,
-      byteRoutes: [batchRoute(inBatches, shared)],
       ...(options.maxCallBytes !== undefined && { maxBytes: options.maxCallBytes }),
     });
     const { streamRoutes = [], streamLimits: limits, isolation } = options;

@@ -33,7 +33,6 @@ import { ClientLink, type LinkContext, type LinkOwner } from "./link/client.ts";
 import type { CallMessage } from "./link/frames.ts";
 import { SMALL_CALL_BYTES, type StreamLimits } from "./link/limits.ts";
 import type { ProcessNetwork } from "./memory-network.ts";
-import { LinkFallback } from "./older-releases/link-fallback.ts";
 import {
   PeerSession,
   RENEWAL_MS,
@@ -207,11 +206,8 @@ export class PeerClients implements Peers {
 /** Data that all peers of a node share. */
 type PeerContext = SessionContext & LinkContext;
 
-/**
- * `calls` carries small requests. `bulk` carries streams, large requests and clients' forwarded calls. `carry` carries
- * the streams to an older release.
- */
-type LinkPurpose = "calls" | "bulk" | "carry";
+/** `calls` carries small requests. `bulk` carries streams, large requests and clients' forwarded calls. */
+type LinkPurpose = "calls" | "bulk";
 
 /** A link, and the credentials with which it was opened. */
 interface CurrentLink {
@@ -226,14 +222,8 @@ class Peer implements Callee, LinkOwner {
   lastReplyAt = Number.NEGATIVE_INFINITY;
   readonly #unary: UnaryCalls;
   /** The links for new calls and streams. `#links` also has the retired ones. */
-  readonly #current: Record<LinkPurpose, CurrentLink | null> = {
-    calls: null,
-    bulk: null,
-    carry: null,
-  };
+  readonly #current: Record<LinkPurpose, CurrentLink | null> = { calls: null, bulk: null };
   readonly #links = new Set<ClientLink>();
-  /** Active while the peer runs an older release without links. */
-  readonly #fallback: LinkFallback;
   /** Set when the peer is retired or closed. */
   #endError: HedgerowError | null = null;
 
@@ -243,7 +233,6 @@ class Peer implements Callee, LinkOwner {
     private readonly context: PeerContext,
   ) {
     this.clock = context.clock;
-    this.#fallback = new LinkFallback(context.clock);
     this.#unary = new UnaryCalls(address, session, context);
   }
 
@@ -252,12 +241,12 @@ class Peer implements Callee, LinkOwner {
   }
 
   send(call: Call): void {
-    if (call.target.isContact || this.#fallback.isActive) {
+    if (call.target.isContact) {
       this.#unary.add(call);
       return;
     }
     const isBulk = call.request.length > SMALL_CALL_BYTES || isForwarded(call.target.desc);
-    this.#link(isBulk ? "bulk" : "calls").calls?.add(call);
+    this.#link(isBulk ? "bulk" : "calls").calls.add(call);
   }
 
   /** See `Peers.stream`. */
@@ -269,14 +258,7 @@ class Peer implements Callee, LinkOwner {
   ): Promise<Received> {
     const open = async (): Promise<Received> => {
       if (this.#endError !== null) throw this.#endError;
-      const purpose = this.#fallback.isActive ? "carry" : "bulk";
-      try {
-        return await this.#link(purpose).link.open(kind, opening, input, options);
-      } catch (error) {
-        const isUnknown = HedgerowError.is(error, "not_supported", "not_found");
-        if (purpose === "bulk" && isUnknown && this.#fallback.isActive) return open();
-        throw error;
-      }
+      return await this.#link("bulk").link.open(kind, opening, input, options);
     };
     try {
       return await open();
@@ -285,10 +267,6 @@ class Peer implements Callee, LinkOwner {
       await sleep(this.clock, RENEWAL_MS, options.signal); // the peer may have closed the link, or its port briefly
       return open();
     }
-  }
-
-  onLinkUnknown(): void {
-    this.#fallback.start();
   }
 
   /** Fails waiting calls with `error`, and ends streams. Resolves when the calls in progress have ended. */
@@ -324,8 +302,7 @@ class Peer implements Callee, LinkOwner {
     const isCurrent = known?.material === material && known.clusterHeaders === clusterHeaders;
     if (isCurrent && !known.client.link.isRetired) return known.client;
     known?.client.link.retire();
-    const owner = purpose === "carry" ? null : this;
-    const client = new ClientLink(this.address, this.session, this.context, owner);
+    const client = new ClientLink(this.address, this.session, this.context, this);
     this.#current[purpose] = { client, material, clusterHeaders };
     this.#links.add(client);
     void client.ended.then(() => {

@@ -30,10 +30,7 @@ interface MethodCalls {
   readonly waiting: Set<Call>;
 }
 
-/**
- * The calls to one peer that each have their own Connect request: gossip, announcements, and all calls to an older
- * release without links.
- */
+/** The calls to one peer that each have their own Connect request: gossip and announcements. */
 export class UnaryCalls implements CallTracker {
   readonly #methods = new Map<CallTarget, MethodCalls>();
   /** Calls in progress, what cancels their requests, and the requests' ends. */

@@ -176,7 +176,7 @@ export class Exchange implements PipeSink, Movable {
 
   #failureAtClose(isCut: boolean): Failure {
     const { upstream, isForwarded } = this.options;
-    // A router of the older release 0.1.0 ends the stream as soon as its client has ended.
+    // A request whose client has ended is not sent to the next owner.
     if (isForwarded) return isCut || this.#hasClientEnded ? "ownerLost" : "moved";
     if (!upstream.isReused || this.#hasReceived || this.#hasClientEnded) return "closed";
     // The kernel has answered the request with a reset if the connection was closed before. Then this write fails.

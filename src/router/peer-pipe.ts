@@ -14,8 +14,6 @@ const ROUTE = { opening: RouteOpeningSchema, isExempt: true };
 export const HTTP1_ROUTE: RouteKind = { ...ROUTE, name: "route", isBytes: true };
 /** One call of HTTP/2 between two routers. */
 export const HTTP2_ROUTE: RouteKind = { ...ROUTE, name: "route http/2 v2" };
-/** One call of HTTP/2 with a router of an older release: see http2/older-peer-stream.ts. */
-export const OLDER_HTTP2_ROUTE: RouteKind = { ...ROUTE, name: "route http/2" };
 
 /** Maximum unsent bytes before the writer must wait. */
 const MAX_UNSENT_BYTES = 64 * 1024;

@@ -70,7 +70,7 @@ function valuesOf(source: KeySource, target: string, fields: readonly string[]):
       const header = source.name.toLowerCase();
       const values = headerValues(header, target, fields);
       if (!target.includes("?")) return values;
-      // Older releases read the parameter only in lower case.
+      // As in 0.11.0, the parameter counts in lower case too.
       const names = header === source.name ? [header] : [source.name, header];
       return values.concat(...names.map((name) => queryValues(name, target)));
     }

@@ -14,7 +14,7 @@ import type { Http2Relay } from "./http2/relay.ts";
 import { IdleClients } from "./idle-clients.ts";
 import { DEFAULT_KEY_SOURCES, type KeySource } from "./key-source.ts";
 import { OwnerSearch } from "./owner-search.ts";
-import { HTTP1_ROUTE, HTTP2_ROUTE, OLDER_HTTP2_ROUTE, PeerPipe } from "./peer-pipe.ts";
+import { HTTP1_ROUTE, HTTP2_ROUTE, PeerPipe } from "./peer-pipe.ts";
 import { type Pipe, SOCKET_HANDLERS, SocketPipe } from "./pipe.ts";
 import { RequestKeys } from "./request-keys.ts";
 import { DEFAULT_DRAIN_MS, type RefusedRequest, type Stoppable } from "./rules.ts";
@@ -117,10 +117,8 @@ export class Router {
         this.#connect(pipe, { keys: this.keys.fixed(key), finder, onClosed });
         return pipe.output;
       }),
-      ...[HTTP2_ROUTE, OLDER_HTTP2_ROUTE].map((kind) =>
-        serveStream(kind, async ({ key, client }, input, stream) =>
-          (await this.#loadHttp2()).serve({ kind, key, client, input, stream }),
-        ),
+      serveStream(HTTP2_ROUTE, async ({ key, client }, input, stream) =>
+        (await this.#loadHttp2()).serve({ key, client, input, stream }),
       ),
     ];
   }

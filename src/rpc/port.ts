@@ -64,11 +64,11 @@ export interface Peers {
 export interface ServedCall {
   /** Remaining milliseconds of the caller's timeout. */
   readonly timeoutMs: number;
-  /** Aborts when the caller leaves. Absent for calls in a batch of an older release. */
+  /** Aborts when the caller leaves. */
   readonly signal?: AbortSignal | undefined;
   /** W3C trace context of the caller, if there is one. */
   readonly trace?: TraceHeaders | undefined;
-  /** Headers of the request. Absent for calls in a batch of an older release, and for a node's calls to itself. */
+  /** Headers of the request. Absent for a node's calls to itself. */
   readonly headers?: Headers | undefined;
   /** IP address of the connection's other end. Absent like `headers`. */
   readonly remoteAddress?: string | undefined;

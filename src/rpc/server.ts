@@ -42,8 +42,6 @@ export interface UnaryOptions {
   readonly next?: WireHandler;
   /** Returns the part of a URL that names a route. Default: the path. */
   readonly pathOf?: ((url: string) => string) | undefined;
-  /** Routes that handle bytes instead of messages. */
-  readonly byteRoutes?: Iterable<ByteRoute>;
   /** Counts the calls of `routes`. Default: not counted. */
   readonly traffic?: Traffic | undefined;
   /** Fails incomplete and later requests with `unavailable`. Default: never. */
@@ -65,9 +63,9 @@ interface IncomingCall {
 }
 
 /** Serves one path. Takes and returns bytes. */
-export interface ByteRoute {
+interface ByteRoute {
   readonly path: string;
-  /** Counts the calls. Absent if the route counts them itself. */
+  /** Counts the calls. Absent: they are not counted. */
   readonly traffic?: MethodTraffic | undefined;
   serve(call: IncomingCall): Promise<Uint8Array<ArrayBuffer>>;
   /** See `PeerRoute.handleDropped`. */
@@ -118,11 +116,10 @@ class UnaryService {
   readonly #pathOf: (url: string) => string;
 
   constructor(private readonly options: UnaryOptions) {
-    const { byteRoutes = [], clock, routes, shutdown, traffic } = options;
+    const { clock, routes, shutdown, traffic } = options;
     for (const route of routes) {
       this.#routes.set(pathOf(route.method), messageRoute(route, traffic?.served(route.method)));
     }
-    for (const route of byteRoutes) this.#routes.set(route.path, route);
     this.#deadlines = new Deadlines(clock);
     shutdown?.addEventListener("abort", () => {
       for (const call of this.#deadlines.open) call.stop();
@@ -263,7 +260,7 @@ export class CallInProgress implements ServedCall, Expiring {
   isWhole = false;
   releaseRequest: (() => void) | undefined = undefined;
 
-  /** `caller` aborts when the caller leaves. Absent for calls in a batch of an older release. */
+  /** `caller` aborts when the caller leaves. */
   constructor(
     private readonly deadlines: Deadlines,
     readonly deadline: number,

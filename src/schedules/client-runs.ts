@@ -16,7 +16,6 @@ import { checkDeclaration, mayBeMistaken } from "./schedule-definition.ts";
 import { isRegainable, openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 import {
   type PollingProcess,
-  REFUSAL_CHECK_MS,
   SCHEDULE_LEASE_MS,
   type ScheduleParts,
   type StartedRun,
@@ -141,10 +140,6 @@ export class ClientRuns {
   /**
    * Waits for the next attempt, and begins it. Throws the error of the last poll if that failed, and that of
    * `checkDeclaration`.
-   *
-   * While a member of an older release cannot parse the cron expression, a call with `waitMs` above 0 throws
-   * `not_supported` within a second. Clients log that error and retry. A client's first call has no wait, and does not
-   * throw it, since an error in that call would end the client's program.
    */
   async acquire(request: RunRequest, call: CallOptions): Promise<RunResponse> {
     checkName(request.worker, "worker");
@@ -156,17 +151,15 @@ export class ClientRuns {
     using used = this.workers.use(definition);
     const { worker } = used;
     if (!request.isDeclared) worker.declare();
-    const waitMs = Math.min(request.waitMs, worker.mayBeRefused ? REFUSAL_CHECK_MS : Infinity);
     let hasPolled = false;
     const caller = this.#callerOf(request, wait.signal, () => (hasPolled = true));
     const polled =
-      (await worker.next(caller, wait.signal, waitMs)) ??
+      (await worker.next(caller, wait.signal, request.waitMs)) ??
       (hasPolled ? null : await this.#regainWithoutPoll(request, wait.signal));
     const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };
     if (polled === null) {
       this.stopping.throwIfAborted();
       if (worker.failure !== null) throw worker.failure;
-      if (worker.refusal !== null && waitMs > 0 && !call.signal?.aborted) throw worker.refusal;
       return { ...known, leased: null };
     }
     // Make the worker read the state again, since the client may report the attempt's end to another node.

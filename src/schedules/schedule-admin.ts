@@ -1,6 +1,6 @@
 import { checkScheduleName, SCHEDULE_PREFIX } from "../api/checks/schedules.ts";
 import { HedgerowError } from "../errors.ts";
-import { fenceRowName, nameOfRow } from "../lease/row-name.ts";
+import { nameOfRow } from "../lease/row-name.ts";
 import type { HeldLock } from "../lock/held-lock.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
@@ -10,7 +10,6 @@ import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "../api/schedules.ts";
 import { SHARED_WAIT_GAP_MS } from "./client-workers.ts";
-import { hasLegacyLease, ignoresPauses, ignoresRepeats } from "./older-releases.ts";
 import { repeatRequest } from "./repeat-request.ts";
 import { beginPause, endPause, isPaused, withPauseChange } from "./schedule-pause.ts";
 import { type FencedWrite, RECENT_RUNS } from "./schedule-rows.ts";
@@ -59,7 +58,7 @@ const POLL_MS = { first: 10, longest: 500 };
 const NO_REQUEST = { requestedAt: undefined, repeat: undefined };
 
 export interface ScheduleAdminOptions extends ScheduleParts {
-  readonly lockRows: Pick<LockStore, "read" | "list">;
+  readonly lockRows: Pick<LockStore, "list">;
   readonly stopping: AbortSignal;
   /** Names of the schedules that this node's program declares. Their states may not be stored yet. */
   readonly declaredNames: () => Iterable<string>;
@@ -101,14 +100,12 @@ export class ScheduleAdmin {
     const stored = await rows.names(call);
     const changed = new Set(await rows.namesWithPauseChange(call));
     const locks = await this.#locks(call);
-    const legacyHeld = [...locks].filter(([, row]) => this.#isLegacyHeld(row));
-    const legacyHolders = new Map(legacyHeld.map(([name, { writer }]) => [name, writer]));
-    const names = [...new Set([...stored, ...legacyHolders.keys(), ...declaredNames()])].sort();
+    const names = [...new Set([...stored, ...declaredNames()])].sort();
     const report = async (name: string): Promise<ScheduleReport> => {
       const state = await (changed.has(name)
         ? this.#currentState(name, call)
         : rows.state(name, call));
-      const info = this.#describe(name, state, legacyHolders.get(name) ?? null);
+      const info = this.#describe(name, state);
       const known = { info, lastFailure: state?.lastFailure, lastSkip: lastSkipOf(state) };
       if (state === null || info.next === null) return { ...known, overdueMs: 0, overrunMs: 0 };
       const unheldMs = (locks.get(name)?.ageMs ?? 0) - SCHEDULE_LEASE_MS;
@@ -134,8 +131,7 @@ export class ScheduleAdmin {
     const { signal, what } = operation;
     if (!(await this.#exists(name, { signal })) && !(await rows.isDeletedOnly(name, { signal })))
       throw unknownScheduleError(name);
-    const legacyHolder = await this.#legacyHolder(name, { signal });
-    const declarers = legacyHolder === null ? await this.#declarers(name, signal) : [legacyHolder];
+    const declarers = await this.#declarers(name, signal);
     if (declarers.length > 0) {
       const nodes = `${declarers.length === 1 ? "node" : "nodes"} ${declarers.join(", ")}`;
       const problem = `${what} is still declared by a program that runs or calls the ${nodes}`;
@@ -154,45 +150,23 @@ export class ScheduleAdmin {
   /** Stores a request for a run, and waits until a process has begun the run. */
   async runNow(name: string, call: CallOptions = {}): Promise<RunInfo> {
     using operation = this.#operation(name, call);
-    const { signal, what } = operation;
-    const legacyHolder = await this.#legacyHolder(name, { signal });
-    if (legacyHolder !== null) {
-      const problem = `${what} is held by ${legacyHolder}, whose release cannot run it by hand`;
-      throw new HedgerowError("not_supported", `${problem}: update all nodes that run it`);
-    }
     return await this.#runByHand(name, operation, async (_, now) => ({ requestedAt: now }));
   }
 
-  /**
-   * Like `runNow`, but for a past time in milliseconds since the epoch. Throws `not_supported` while a member is older
-   * than 0.10.0.
-   */
+  /** Like `runNow`, but for a past time in milliseconds since the epoch. */
   async repeat(name: string, time: number, call: CallOptions = {}): Promise<RunInfo> {
     using operation = this.#operation(name, call);
-    const { rows, peers } = this.options;
+    const { rows } = this.options;
     const { signal, what } = operation;
-    const older = peers.olderMembers(ignoresRepeats);
-    if (older.length > 0) {
-      const problem = `members of a release before 0.10.0 cannot repeat a time of ${what}`;
-      throw new HedgerowError("not_supported", `${problem}: update or stop ${older.join(", ")}`);
-    }
     return await this.#runByHand(name, operation, async (state, now) => {
       const history = await rows.history(name, state.runs, { signal });
       return { repeat: repeatRequest({ what, state, history }, time, now) };
     });
   }
 
-  /**
-   * Pauses the schedule: no scheduled attempt begins after the call. Throws `not_supported` while a member runs a
-   * release before 0.5.0, which would ignore the pause.
-   */
+  /** Pauses the schedule: no scheduled attempt begins after the call. */
   async pause(name: string, call: CallOptions = {}): Promise<ScheduleInfo> {
     using operation = this.#operation(name, call);
-    const older = this.options.peers.olderMembers(ignoresPauses);
-    if (older.length > 0) {
-      const problem = `members of a release before 0.5.0 would ignore a pause of ${operation.what}`;
-      throw new HedgerowError("not_supported", `${problem}: update or stop ${older.join(", ")}`);
-    }
     return await this.#changePause(name, operation, beginPause);
   }
 
@@ -217,23 +191,18 @@ export class ScheduleAdmin {
 
   async #exists(name: string, call: CallOptions): Promise<boolean> {
     const { rows, declaredTimetable } = this.options;
-    if (declaredTimetable(name) !== undefined || (await rows.hasState(name, call))) return true;
-    return (await this.#legacyHolder(name, call)) !== null;
+    return declaredTimetable(name) !== undefined || (await rows.hasState(name, call));
   }
 
   /**
    * Returns once the schedule has a stored state. If this node has just declared the schedule, waits for its worker to
-   * store one, or throws `not_supported` while a member is too old to parse its cron expression. Throws `not_found` for
-   * any other schedule without a state.
+   * store one. Throws `not_found` for any other schedule without a state.
    */
   async #awaitState(name: string, { signal }: Operation): Promise<void> {
-    const { runtime, rows, peers, declaredTimetable } = this.options;
+    const { runtime, rows, declaredTimetable } = this.options;
     let waitMs = POLL_MS.first;
     while ((await rows.state(name, { signal })) === null) {
-      const timetable = declaredTimetable(name);
-      if (timetable === undefined) throw unknownScheduleError(name);
-      const refusal = peers.refusalOf(timetable.cron);
-      if (refusal !== null) throw refusal;
+      if (declaredTimetable(name) === undefined) throw unknownScheduleError(name);
       await sleep(runtime.clock, waitMs, signal);
       waitMs = Math.min(2 * waitMs, POLL_MS.longest);
     }
@@ -259,7 +228,7 @@ export class ScheduleAdmin {
 
   /**
    * Stores a request for a manual run, and returns the request's time. Throws `taken` if another request is younger
-   * than `BEGIN_WITHIN_MS`. An older request is replaced, since its caller has stopped waiting.
+   * than `BEGIN_WITHIN_MS`. Any other request is replaced, since its caller has stopped waiting.
    */
   async #request(name: string, operation: Operation, rule: RequestRule): Promise<number> {
     const requested = await this.#change(name, operation, async (state) => {
@@ -310,7 +279,7 @@ export class ScheduleAdmin {
       const state = await this.#tryChangePause(name, operation, rule);
       if (state !== null) {
         peers.wakeAll(name);
-        return this.#describe(name, state, await this.#legacyHolder(name, { signal }));
+        return this.#describe(name, state);
       }
       await sleep(runtime.clock, waitMs, signal);
     }
@@ -385,33 +354,22 @@ export class ScheduleAdmin {
     }
   }
 
-  #describe(name: string, state: ScheduleState | null, legacyHolder: string | null): ScheduleInfo {
-    const { runtime, peers, declaredTimetable } = this.options;
+  #describe(name: string, state: ScheduleState | null): ScheduleInfo {
+    const { runtime, declaredTimetable } = this.options;
     const timetable =
       state === null ? declaredTimetable(name) : CronTimetable.parse(state.cron, state.timeZone);
     const next =
       timetable && (state ? nextTime(state, timetable) : timetable.next(wallMs(runtime.clock)));
-    const isRefused = state === null && peers.refusalOf(timetable?.cron ?? "") !== null;
     const pausedAt = state !== null && isPaused(state) ? dateOf(state.pause?.from) : null;
     return {
       name,
       cron: timetable?.cron ?? "",
       timeZone: timetable?.timeZone ?? "",
-      next: legacyHolder === null && pausedAt === null && !isRefused ? dateOf(next) : null,
-      pausedAt: legacyHolder === null ? pausedAt : null,
+      next: pausedAt === null ? dateOf(next) : null,
+      pausedAt,
       lastSuccess: dateOf(state?.lastSuccess),
       runs: state?.runs.slice(0, RECENT_RUNS).map(runInfo) ?? [],
-      legacyHolder,
     };
-  }
-
-  /**
-   * The address of the member of release 0.1.0 that holds the schedule's lock; null if there is none. Such a member
-   * holds the lock even between runs.
-   */
-  async #legacyHolder(name: string, call: CallOptions): Promise<string | null> {
-    const row = await this.options.lockRows.read(fenceRowName(`${SCHEDULE_PREFIX}${name}`), call);
-    return row !== null && this.#isLegacyHeld(row) ? row.writer : null;
   }
 
   /** The rows of the schedules' locks, by the schedule's name. */
@@ -422,10 +380,6 @@ export class ScheduleAdmin {
     return new Map(
       locks.map(({ name, row }) => [nameOfRow(name).slice(SCHEDULE_PREFIX.length), row]),
     );
-  }
-
-  #isLegacyHeld(row: LockRow): boolean {
-    return hasLegacyLease(row, SCHEDULE_LEASE_MS) && this.options.peers.isMember(row.writer);
   }
 }
 

@@ -12,9 +12,8 @@ export function isPaused({ pause }: ScheduleState): boolean {
 /** Returns the state with the pause or resumption in `change`, unless that is applied already or outdated. */
 export function withPauseChange(state: ScheduleState, change: PauseChange | null): ScheduleState {
   if (change === null || change.token === state.pauseToken) return state;
-  // The change is outdated if the state has moved on to another scheduled time or a later attempt. A node of an older
-  // release has then run the job without applying the change. Applying it now would unexpectedly stop a schedule that
-  // has been running since.
+  // The change is outdated if the state has moved on to another scheduled time or a later attempt. Applying it now
+  // would unexpectedly stop a schedule that has been running since.
   const isLater = ({ token }: StoredRun) => Number(token) > Number(change.token);
   if (state.progress.time !== change.time || state.runs.some(isLater)) return state;
   return { ...state, pause: change.pause, pauseToken: change.token };

@@ -1,4 +1,3 @@
-import { isExtendedCron } from "../api/checks/cron-expression.ts";
 import { PendingNotices } from "../concurrency/pending-notices.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
@@ -7,7 +6,6 @@ import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts"
 import type { Runtime } from "../runtime/runtime.ts";
 import { AbsenceMeter, type Declaration } from "./absence-meter.ts";
 import { CHECK_RUN_MS, HostedRuns } from "./hosted-runs.ts";
-import { hidesDeclarations, lacksExtendedCron } from "./older-releases.ts";
 
 // A wake-up is a message that makes a node read a schedule from the database again.
 
@@ -39,8 +37,6 @@ export interface SchedulePeersOptions {
   readonly lockName: string;
   /** Addresses of all members, sorted. */
   readonly members: () => readonly Address[];
-  /** A member's release; undefined if it reports none. */
-  readonly releaseOf: (member: Address) => string | undefined;
 }
 
 /** The messages about schedules between this node and all members, including itself. */
@@ -94,18 +90,9 @@ export class SchedulePeers {
     return this.options.members().includes(address);
   }
 
-  /**
-   * Whether a member is older than 0.8.0, and so cannot say which expressions it declares. `absentMs` then returns 0.
-   */
-  get hasHiddenDeclarations(): boolean {
-    const { members, releaseOf } = this.options;
-    return members().some((member) => hidesDeclarations(releaseOf(member)));
-  }
-
   /** Milliseconds for which no process has declared this expression and zone; 0 if that is unknown. */
   async absentMs(declaration: Declaration, signal: AbortSignal): Promise<number> {
     const { peers, self, members } = this.options;
-    if (this.hasHiddenDeclarations) return 0;
     const [meter = self] = members();
     if (meter === self) return await this.#absences.absentMs(declaration);
     const call = { timeoutMs: ABSENCE_TIMEOUT_MS.all, signal };
@@ -113,21 +100,6 @@ export class SchedulePeers {
       ({ absentMs }) => absentMs,
       (error: unknown) => this.#assumeDeclared(meter, error),
     );
-  }
-
-  /** Addresses of the members for whose release `isOlder` returns true. */
-  olderMembers(isOlder: (release: string | undefined) => boolean): Address[] {
-    const { members, releaseOf } = this.options;
-    return [...new Set(members())].filter((member) => isOlder(releaseOf(member)));
-  }
-
-  /** Returns a `not_supported` error while a member is too old to parse this cron expression; else null. */
-  refusalOf(cron: string): HedgerowError | null {
-    if (!isExtendedCron(cron)) return null;
-    const older = this.olderMembers(lacksExtendedCron);
-    if (older.length === 0) return null;
-    const problem = `${JSON.stringify(cron)} does not apply while members have a release before 0.6.0`;
-    return new HedgerowError("not_supported", `${problem}: update or stop ${older.join(", ")}`);
   }
 
   /**
@@ -172,9 +144,6 @@ export class SchedulePeers {
     const declares = (member: Address) =>
       this.#wake(member, { name, deleted: false }, signal).catch((cause: unknown) => {
         signal.throwIfAborted();
-        // A node of 0.1.0 cannot answer this call. If it declares the schedule, it holds the schedule's lock all the
-        // time, and `ScheduleAdmin.delete` checks that lock instead.
-        if (HedgerowError.is(cause, "not_supported")) return false;
         const problem = `cannot ask ${member} whether it declares schedule ${JSON.stringify(name)}`;
         const fix = "try again when that node responds or has left the cluster";
         throw new HedgerowError("unavailable", `${problem}: ${fix}`, { cause });

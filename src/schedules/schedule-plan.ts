@@ -1,7 +1,6 @@
-import type { HedgerowError } from "../errors.ts";
 import type { LogFields } from "../observe/logger.ts";
 import { ABANDONED_AFTER_MS } from "./absence-meter.ts";
-import { isCopyAhead, isCopyOutdated } from "./older-releases.ts";
+import { isCopyAhead, isCopyOutdated } from "./stored-forms.ts";
 import { withdrawRun } from "./end-run.ts";
 import { withCluster } from "./shared-schedules.ts";
 import { declaredTimetable, type ScheduleDefinition } from "./schedule-definition.ts";
@@ -18,7 +17,6 @@ import {
   withoutGrant,
 } from "./schedule-state.ts";
 import { CronTimetable } from "./cron-timetable.ts";
-import { hasChangedRules, ZONE_SHIFT_MS } from "./zone-rules.ts";
 
 // A state's cron expression applies only to times after `since`. Its `runs` are the newest entries of the history.
 
@@ -28,8 +26,8 @@ const MINUTE_MS = 60_000;
  */
 const MAX_SKEW_MS = 24 * 60 * MINUTE_MS;
 /**
- * Nodes of release 0.1.0 store their progress in the key `schedule/NAME`. That progress is ignored if its time is more
- * than this many milliseconds ahead of both this node's clock and the database's time of the write.
+ * The progress in the key `schedule/NAME` is ignored if its time is more than this many milliseconds ahead of
+ * both this node's clock and the database's time of the write.
  */
 const MAX_EARLY_MS = 5 * MINUTE_MS;
 /**
@@ -87,14 +85,6 @@ export interface Contender {
    * `ABANDONED_AFTER_MS`; else null. The process may then replace them with its own.
    */
   readonly abandoned: CronTimetable | null;
-  /**
-   * Whether the node at this address has left the cluster. Members before 0.8.0 cannot report what they declare, so
-   * `abandoned` stays null beside them. The stored expression may then be replaced once the node that declared it has
-   * left. Without such a member this function always returns false.
-   */
-  readonly hasLeft: (address: string) => boolean;
-  /** Set while the process's expression must not be stored, since a member of an older release cannot parse it. */
-  readonly refusal: HedgerowError | null;
 }
 
 /** A line to log once the plan's state is stored. */
@@ -113,13 +103,9 @@ export class SchedulePlan {
   run: StoredRun | null = null;
   /** Whether the contender replaces the stored expression or zone. */
   isRedeclared = false;
-  /** The error in `Contender.refusal`, if it keeps the contender's expression from being stored; else null. */
-  refusal: HedgerowError | null = null;
   /** New entries of the history that have an outcome, oldest first. */
   readonly recorded: StoredRun[] = [];
   readonly notices: ScheduleNotice[] = [];
-  /** Whether no expression applies: none is stored, and the contender's must not be stored yet. */
-  readonly #isVoid: boolean;
 
   /**
    * `token` is the fencing token of the schedule's lock. It is empty for a plan that is made before taking the lock.
@@ -133,11 +119,6 @@ export class SchedulePlan {
     const state = this.#storedState();
     this.state = state ?? this.#firstState();
     this.timetable = CronTimetable.parse(this.state.cron, this.state.timeZone);
-    this.#isVoid = state === null && contender.refusal !== null;
-    if (this.#isVoid) {
-      this.refusal = contender.refusal;
-      return;
-    }
     this.#repairTimes();
     const isOvertaken = this.#adoptProgress();
     this.#closeOpenRun(isOvertaken);
@@ -151,7 +132,6 @@ export class SchedulePlan {
 
   /** Whether the rows must be written. */
   get isChanged(): boolean {
-    if (this.#isVoid) return false;
     const { state, progress } = this.stored;
     return !Bun.deepEquals(this.state, state) || isCopyOutdated(progress, this.state);
   }
@@ -168,11 +148,9 @@ export class SchedulePlan {
 
   /** Time at which the contender must read the rows again. */
   get pollAt(): number {
-    if (this.#isVoid) return this.now + MINUTE_MS;
     const next = nextTime(this.state, this.timetable);
     if (!this.isOverruled) return next;
-    const abandonedAt = this.refusal === null ? this.#abandonedAt : Infinity;
-    return Math.min(next, this.now + MINUTE_MS, abandonedAt);
+    return Math.min(next, this.now + MINUTE_MS, this.#abandonedAt);
   }
 
   /**
@@ -194,7 +172,7 @@ export class SchedulePlan {
   }
 
   /**
-   * Creates the state of a schedule that has none. It starts at the progress that a node of 0.1.0 has stored, or else
+   * Creates the state of a schedule that has none. It starts at the progress in `schedule/NAME`, or else
    * at the declaration, so no earlier time counts as missed.
    */
   #firstState(): ScheduleState {
@@ -210,7 +188,7 @@ export class SchedulePlan {
     return isNew ? Math.min(declaredAt, this.now) : this.now;
   }
 
-  /** The progress in the key `schedule/NAME`, which nodes of 0.1.0 use; null if it is missing or impossible. */
+  /** The progress in the key `schedule/NAME`; null if it is missing or impossible. */
   #validProgress(): Progress | null {
     const { progress, progressWrittenAt } = this.stored;
     if (progress === null || typeof progress === "string") return null;
@@ -232,7 +210,7 @@ export class SchedulePlan {
     this.#set({ since: now, retryAt: undefined, progress: progress.time > now ? reset : progress });
   }
 
-  /** Takes over the progress in `schedule/NAME` if nodes of 0.1.0 have advanced it. Returns whether they have. */
+  /** Takes over the progress in `schedule/NAME` if it is ahead, as after an import. Returns whether it is. */
   #adoptProgress(): boolean {
     const own = this.state.progress;
     const theirs = this.#validProgress();
@@ -245,14 +223,14 @@ export class SchedulePlan {
     if (!isCopyAhead(theirs, own)) return false;
     const isSameTime = theirs.time === own.time;
     const before = isSameTime ? this.state : { crashes: 0, failures: 0 };
-    // Each further attempt of the older nodes counts as a crash, since they do not record why an attempt ended.
+    // Each further attempt counts as a crash, since the copy does not record why an attempt ended.
     const crashes = before.crashes + theirs.attempt - (isSameTime ? own.attempt : 0);
     this.#set({ progress: theirs, crashes, failures: before.failures, retryAt: undefined });
-    // Nodes of 0.1.0 ignore pauses. If one has run the job since the pause began, the pause is dropped. Otherwise a
-    // schedule that has been running again would stop unexpectedly after an upgrade.
+    // If the job has run since the pause began, the pause is dropped. Otherwise a schedule that has been running again
+    // would stop unexpectedly.
     const ranAt = Math.max(theirs.time, this.stored.progressWrittenAt);
     if (ranAt > (this.state.pause?.from ?? Infinity)) this.#set({ pause: undefined });
-    // If the older node ran the job at a time that the stored expression lacks, it has another expression. The stored
+    // If the job ran at a time that the stored expression lacks, it had another expression. The stored
     // one then applies only from now on, since its past times would otherwise be run as well, or count as missed.
     if (this.timetable.isForeign(theirs.time)) this.#set({ since: this.now });
     return true;
@@ -312,24 +290,15 @@ export class SchedulePlan {
    */
   #declare(): void {
     if (!this.isOverruled) return;
-    const { address, isNew, hasLeft } = this.contender;
-    const { declaredBy } = this.state;
-    const isAbandoned = this.#abandonedAt <= this.now;
-    if (!isNew && !isAbandoned && (declaredBy === "" || !hasLeft(declaredBy))) return;
-    this.refusal = this.contender.refusal;
-    if (this.refusal !== null) return;
+    const { address, isNew } = this.contender;
+    if (!isNew && this.#abandonedAt > this.now) return;
     const timetable = this.declared;
-    // If the node that declared the stored expression has left, the contender may notice that only when it wakes for a
-    // run, just after that run's time. So the new expression applies from a minute ago, and this run still happens. For
-    // `@every` it applies from at most one interval ago.
-    const sleptMs = Math.min(MISSED_AFTER_MS, timetable.intervalMs ?? Infinity);
-    const changedAt = isNew || isAbandoned ? this.#declaredAt : this.now - sleptMs;
     // A node whose clock is ahead may have recorded future times as skipped, and moved `since` past them. While a run
     // is unfinished, skipping does not advance `progress`, so only `since` keeps those times from running. Therefore
     // `since` must not move back before the last skipped time.
     const lastSkipped = this.state.runs.find(({ outcome }) => outcome === "skipped")?.time ?? 0;
     const since = Math.max(
-      changedAt,
+      this.#declaredAt,
       Math.min(this.state.since, Math.max(this.now, lastSkipped)),
       this.state.progress.time,
     );
@@ -374,11 +343,6 @@ export class SchedulePlan {
     this.#skipUntil(isSkipped ? time : time - 1, MISSED);
     if (isSkipped) return null;
     this.#set({ crashes: 0, failures: 0 });
-    // A node whose Bun has other rules for this time zone computes this time an hour later. If it runs an older
-    // release, it would then run the job a second time. Setting `since` an hour ahead makes it ignore that later time.
-    const shifted = time + ZONE_SHIFT_MS;
-    if (hasChangedRules(this.timetable.timeZone) && this.timetable.next(time) > shifted)
-      this.#set({ since: shifted });
     return this.#beginAttempt(time, 1);
   }
 
@@ -451,7 +415,7 @@ export class SchedulePlan {
 
   /**
    * Adds the contender's cluster to the state's `clusters`, by which nodes warn that two clusters share a schedule. A
-   * state that an older release wrote lacks this list, and gets it only when the next attempt is written anyway.
+   * state that a release before 0.10.0 has stored lacks this list, and gets it only when the next attempt is written anyway.
    * Otherwise an upgrade would cost an extra write for each schedule.
    */
   #noteCluster(isFirstState: boolean): void {

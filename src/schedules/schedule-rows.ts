@@ -4,14 +4,7 @@ import { HedgerowError } from "../errors.ts";
 import type { Log } from "../keys/log.ts";
 import { SCHEDULE_ROWS } from "../keys/read/prefix-rules.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import {
-  isCopyOutdated,
-  markPause,
-  maskExpression,
-  type ProgressCopy,
-  unmarkPause,
-  unmaskExpression,
-} from "./older-releases.ts";
+import { isCopyOutdated, rowOfState, type ProgressCopy, stateOfRow } from "./stored-forms.ts";
 import {
   openRun,
   parsePauseChange,
@@ -41,7 +34,7 @@ export interface StoredSchedule {
   readonly state: ScheduleState | "damaged" | null;
   readonly progress: ProgressCopy;
   /**
-   * When `progress`, the copy in the key `schedule/NAME` for nodes of 0.1.0, was written, in milliseconds since the
+   * When `progress`, the copy in the key `schedule/NAME`, was written, in milliseconds since the
    * epoch by the database's clock.
    */
   readonly progressWrittenAt: number;
@@ -54,7 +47,7 @@ export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions
 /**
  * Reads and writes the rows of schedules, which are keys in the cluster's key-value log. A schedule has up to four: its
  * state, the archive of its older runs, the last pause or resumption that was made during an attempt, and a copy of its
- * progress for nodes of 0.1.0. Each put replaces its row.
+ * progress for exports. Each put replaces its row.
  */
 export class ScheduleRows {
   constructor(private readonly log: Pick<Log, "put" | "reader" | "writer">) {}
@@ -131,7 +124,7 @@ export class ScheduleRows {
   }
 
   async writeState(name: string, state: ScheduleState, write: FencedWrite): Promise<void> {
-    await this.#put(`${STATE_PREFIX}${name}`, maskExpression(markPause(state)), write);
+    await this.#put(`${STATE_PREFIX}${name}`, rowOfState(state), write);
   }
 
   /**
@@ -188,8 +181,8 @@ export class ScheduleRows {
   }
 
   /**
-   * Whether a state that is missing still has an older version, with the runs in it. That is so after a deletion by a
-   * release before 0.10.0, which did not erase the older versions.
+   * Whether a state that is missing still has an older version, with the runs in it. That is so in data that a
+   * release before 0.10.0 has stored, whose deletions erased nothing.
    */
   async isDeletedOnly(name: string, call: CallOptions): Promise<boolean> {
     const versions = await this.log.reader.get(`${STATE_PREFIX}${name}`, { ...call, limit: 2 });
@@ -233,7 +226,7 @@ export class ScheduleRows {
     const [entry] = await this.log.reader.get(`${STATE_PREFIX}${name}`, call);
     if (entry === undefined) return null;
     const stored = parseState(entry.value);
-    return stored === null ? "damaged" : unmarkPause(unmaskExpression(stored));
+    return stored === null ? "damaged" : stateOfRow(stored);
   }
 
   async #readCopy(

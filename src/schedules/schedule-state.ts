@@ -13,7 +13,7 @@ export const OUTCOMES: readonly RunOutcome[] = [
   "skipped",
 ];
 
-/** The last scheduled time that was started or skipped. Nodes of 0.1.0 read and write exactly these fields. */
+/** The last scheduled time that was started or skipped. The key `schedule/NAME` has exactly these fields. */
 export interface Progress {
   readonly time: number;
   /** How many attempts for this time have begun. */
@@ -34,17 +34,16 @@ export interface StoredRun {
   readonly manual?: true | undefined;
   /** Fencing token of the schedule's lock during the attempt. */
   readonly token?: string | undefined;
-  /** Address of the node that has begun the attempt, while it runs. Releases before 0.7.0 write none. */
+  /** Address of the node that has begun the attempt, while it runs. */
   readonly host?: string | undefined;
   /**
    * While the attempt runs, the id of the request by which a client got it. If the response is lost, the client asks
-   * again with this id. Releases before 0.9.0 write none.
+   * again with this id.
    */
   readonly acquisition?: string | undefined;
   /**
-   * Set if any node may send this attempt again to a client that asks with the id in `acquisition`. Nodes of 0.9.0
-   * store the id without this flag. Such a node may still undo the attempt and release its lock, so another process
-   * could run the job while the client runs it too.
+   * Set if any node may send this attempt again to a client that asks with the id in `acquisition`. Stored data of 0.9.0
+   * has the id without this flag.
    */
   readonly regainable?: true | undefined;
   /**
@@ -124,12 +123,9 @@ export interface ScheduleState {
   readonly timeoutMs?: number | undefined;
   /** Time of a request for a manual run that has not begun. */
   readonly requestedAt?: number | undefined;
-  /**
-   * A request to repeat a past time, until its run begins. It has its own field, which releases before 0.10.0 ignore.
-   * If it were stored in `requestedAt`, they would run the job for the present time instead of the past one.
-   */
+  /** A request to repeat a past time, until its run begins. */
   readonly repeat?: RepeatRequest | undefined;
-  /** The clusters whose processes declare the schedule. Releases before 0.10.0 do not write this list. */
+  /** The clusters whose processes declare the schedule. Absent in stored data from before 0.10.0. */
   readonly clusters?: readonly DeclaringCluster[] | undefined;
   readonly lastSuccess?: number | undefined;
   /** End of the last run that failed, timed out or was given up, with no retry left. */
@@ -143,10 +139,7 @@ export interface ScheduleState {
   readonly runs: readonly StoredRun[];
 }
 
-/**
- * A state as it is stored. If releases before 0.6.0 cannot parse the expression, `cron` holds a placeholder that they
- * can parse, and `masked` has the real expression. See `maskExpression`.
- */
+/** A state as it is stored. See `stateOfRow` for `masked`. */
 export interface StateRow extends ScheduleState {
   readonly masked?: Pick<ScheduleState, "cron" | "declaredBy"> | undefined;
 }
@@ -314,7 +307,7 @@ const STATE: Checks<StateRow> = {
 };
 
 /**
- * Parses the key `schedule/NAME`, in which nodes of 0.1.0 keep a `Progress`. Returns "damaged" if the text has the
+ * Parses the key `schedule/NAME`, which has a copy of the `Progress`. Returns "damaged" if the text has the
  * right fields and types but impossible values. Returns "foreign" for any other text, which must be a user's own value.
  */
 export function parseProgress(text: string): Progress | "damaged" | "foreign" {

@@ -20,13 +20,9 @@ import { type Contender, SchedulePlan } from "./schedule-plan.ts";
 import type { ScheduleRows, StoredSchedule } from "./schedule-rows.ts";
 import { isRegainable, type ScheduleState, type StoredRun } from "./schedule-state.ts";
 
-// A poll reads the schedule's rows, and begins an attempt if one is due. A declared cron expression is refused, and not
-// stored, while a member of an older release cannot parse it.
+// A poll reads the schedule's rows, and begins an attempt if one is due.
 
-/**
- * Lease of a schedule's lock in milliseconds. It must not be 10 s, by which `hasLegacyLease` recognizes a node of
- * 0.1.0.
- */
+/** Lease of a schedule's lock in milliseconds. */
 export const SCHEDULE_LEASE_MS = 9_000;
 
 const TIMING = leaseTiming(SCHEDULE_LEASE_MS);
@@ -51,17 +47,11 @@ const MAX_UNSTARTED = 100;
  * node's stop waits for both.
  */
 const MARK_TIMEOUT_MS = 2_000;
-/** Milliseconds between a worker's checks whether the older members that refuse its expression have left. */
-export const REFUSAL_CHECK_MS = 1_000;
-/**
- * Milliseconds between warnings that older members block the expression. That may last for days, and a single warning
- * would be far from the end of the log, where an operator looks.
- */
-const REFUSAL_WARNING_MS = 60_000;
+/** Milliseconds between a worker's checks whether the `RestoreHold` has ended. */
+const RELEASE_CHECK_MS = 1_000;
 
-const REFUSED = "a schedule waits for the update of older members";
 const FOREIGN_KEY =
-  "the key of a schedule has another value, so nodes of older releases cannot run the job: rename the key or the schedule";
+  "the key of a schedule has another value, so an export lacks the schedule's progress: rename the key or the schedule";
 
 /** The parts of a node that all its schedules share. */
 export interface ScheduleParts {
@@ -160,12 +150,8 @@ export class ScheduleWorker {
   #awaitsRelease = false;
   /** Polls in a row that failed or found the lock held. */
   #failedPolls = 0;
-  /** Whether the key `schedule/NAME`, which nodes of 0.1.0 need, had a user's own value at the last read. */
+  /** Whether the key `schedule/NAME` had a user's own value at the last read. */
   #isKeyForeign = false;
-  /** Earliest time of the next warning that the expression is refused, by the monotonic clock. */
-  #warnAt = -Infinity;
-  /** Why this worker's expression has not replaced the stored one; null unless it is refused. */
-  refusal: HedgerowError | null = null;
   /** The stored expression and zone while they differ from this worker's; else null. */
   overruledBy: string | null = null;
   /** Error of the last poll; null if it succeeded. */
@@ -183,12 +169,11 @@ export class ScheduleWorker {
   }
 
   /**
-   * False from `declare` until a poll has compared the stored schedule with this worker's expression and zone. It stays
-   * false while that expression is refused. A held worker stores its expression after the release, so its client need
-   * not keep a call open to declare it.
+   * False from `declare` until a poll has compared the stored schedule with this worker's expression and zone. A held
+   * worker stores its expression after the release, so its client need not keep a call open to declare it.
    */
   get isDeclared(): boolean {
-    return !this.#isNew || (this.#awaitsRelease && !this.mayBeRefused);
+    return !this.#isNew || this.#awaitsRelease;
   }
 
   /** Whether the worker reads the rows now, or is about to. */
@@ -196,15 +181,8 @@ export class ScheduleWorker {
     return this.#now() >= this.#pollAt;
   }
 
-  /** Whether the expression is refused, or the next poll may find that it is. */
-  get mayBeRefused(): boolean {
-    return this.refusal !== null || (this.#isNew && this.#currentRefusal() !== null);
-  }
-
   /** Makes this worker's expression and zone replace the stored ones, as at the start of a process. */
   declare(): void {
-    // While its expression is refused, a client declares it with each call. That needs no further read.
-    if (this.#isNew && this.refusal !== null) return;
     if (!this.#isNew) this.#declaredAt = this.#now();
     this.#isNew = true;
     this.wake();
@@ -234,7 +212,6 @@ export class ScheduleWorker {
     const until = clock.now() + waitMs;
     if (isRegainable(this.#follower.run, caller.acquisition)) this.wake();
     while (!signal.aborted) {
-      if (this.refusal !== null && this.#currentRefusal() === null) this.#endRefusal();
       if (this.#awaitsRelease && !this.parts.restoreHold.isHeld) this.wake();
       if (this.#absence.dueInMs <= 0 && (await this.#absence.check(signal))) this.wake();
       const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
@@ -244,26 +221,11 @@ export class ScheduleWorker {
       }
       const leftMs = until - clock.now();
       if (leftMs <= 0) break;
-      const isBlocked = this.refusal !== null || this.#awaitsRelease;
-      const checkMs = isBlocked ? REFUSAL_CHECK_MS : CHECK_EVERY_MS;
+      const checkMs = this.#awaitsRelease ? RELEASE_CHECK_MS : CHECK_EVERY_MS;
       const pollInMs = this.#pollAt - this.#now();
       await this.#sleep(Math.min(pollInMs, this.#absence.dueInMs, checkMs, leftMs), signal);
     }
     return null;
-  }
-
-  #currentRefusal(): HedgerowError | null {
-    return this.parts.peers.refusalOf(this.definition.timetable.cron);
-  }
-
-  /**
-   * Called once no older member blocks the expression. It counts as declared now, so the times that passed during the
-   * refusal do not count as missed.
-   */
-  #endRefusal(): void {
-    this.refusal = null;
-    this.#declaredAt = this.#now();
-    this.wake();
   }
 
   async #pollOrPause<Other>(
@@ -375,12 +337,8 @@ export class ScheduleWorker {
       isNew: this.#isNew,
       unstartedTokens: this.#unstartedTokens,
       abandoned: this.#absence.abandoned,
-      // Keep an earlier refusal even if the older members have just left. Until `#endRefusal` has reset `#declaredAt`,
-      // the plan would count the times during the refusal as missed.
-      refusal: this.#currentRefusal() ?? this.refusal,
     };
-    const hasLeft = (member: string) => peers.hasHiddenDeclarations && !peers.isMember(member);
-    const contender: Contender = { ...own, definition, name, address, host: peers.self, hasLeft };
+    const contender: Contender = { ...own, definition, name, address, host: peers.self };
     return new SchedulePlan(stored, contender, this.#now(), token);
   }
 
@@ -447,27 +405,18 @@ export class ScheduleWorker {
   #schedulePoll(plan: SchedulePlan): null {
     const { runtime, monitor, peers } = this.parts;
     const { name } = this.definition;
-    this.refusal = plan.refusal;
-    this.#isNew &&= plan.refusal !== null;
+    this.#isNew = false;
     this.#unstartedTokens.clear();
     this.#failedPolls = 0;
     const rank = peers.rankOf(name);
     const delayMs = Math.min(rank * RANK_DELAY_MS.each, RANK_DELAY_MS.longest);
     // With the jitter, each node polls schedules that are due together in a different order.
     this.#pollAt = plan.pollAt + delayMs * (1 - runtime.random.next() / 4);
-    this.#expectsRun = rank === 0 && !plan.isOverruled && plan.refusal === null;
-    this.#absence.follow(plan.isOverruled && plan.refusal === null ? plan.timetable : null);
+    this.#expectsRun = rank === 0 && !plan.isOverruled;
+    this.#absence.follow(plan.isOverruled ? plan.timetable : null);
     monitor.onState(name, plan.state);
     this.#reportConflicts(plan);
-    this.#reportRefusal();
     return null;
-  }
-
-  #reportRefusal(): void {
-    const { runtime, monitor } = this.parts;
-    if (this.refusal === null || runtime.clock.now() < this.#warnAt) return;
-    this.#warnAt = runtime.clock.now() + REFUSAL_WARNING_MS;
-    monitor.log(this.definition.name, ["warn", REFUSED, { error: this.refusal.message }]);
   }
 
   /** Logs once that another expression applies, and that the key `schedule/NAME` has a user's value. */
@@ -477,7 +426,7 @@ export class ScheduleWorker {
     const isKeyForeign = plan.stored.progress === "foreign";
     if (isKeyForeign && !this.#isKeyForeign) monitor.log(name, ["warn", FOREIGN_KEY, {}]);
     this.#isKeyForeign = isKeyForeign;
-    const overruledBy = plan.isOverruled && plan.refusal === null ? String(plan.timetable) : null;
+    const overruledBy = plan.isOverruled ? String(plan.timetable) : null;
     if (overruledBy !== null && overruledBy !== this.overruledBy) {
       const timetable = plan.declared;
       // Different expressions are normal during a rollout that changes one. Different zones are a mistake, and get a

@@ -27,11 +27,6 @@ const CHANGED_ZONES: Readonly<Record<string, string>> = {
   Cuba: "-04:00",
 };
 
-/** Whether the zone's rules have changed recently, so nodes on different versions of Bun may be an hour apart in it. */
-export function hasChangedRules(zone: string): boolean {
-  return changedZone(zone) !== undefined;
-}
-
 /** A warning if this Bun's rules for the zone are known to be outdated; else null. */
 export function outdatedZoneWarning(zone: string): string | null {
   const name = changedZone(zone);

@@ -114,7 +114,6 @@ export class PermitLeases {
     using operation = this.#begin(semaphore, call);
     let suffix = "";
     for (let attempt = 0; ; attempt++) {
-      // Nodes of older releases find the permit of a hold only by a grant without suffix.
       const grant = LEASE_PREFIX + (hold === "" ? random.id() : hold + suffix);
       const claim = { semaphore, owner, grant };
       const known = this.#knownGrant(claim);
@@ -246,7 +245,7 @@ export class PermitLeases {
   }
 
   /**
-   * Asks the leader for the owner's grant. A leader of an older release may lack the method. A permit then counts as
+   * Asks the leader for the owner's grant. A leader of Go's hedge may lack the method. A permit then counts as
    * another holder's, unless this node knows its grant. The leader releases a permit that has `releaseGrant`.
    */
   async #find(

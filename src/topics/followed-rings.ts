@@ -237,10 +237,7 @@ export class FollowedRings {
     if (this.#reported.has(follower)) return;
     this.#reported.add(follower);
     const { member, error } = follower;
-    const fix =
-      error?.code === "not_supported"
-        ? "update that member to 0.6.0 or later"
-        : "check that member, and the network to it";
+    const fix = "check that member, and the network to it";
     this.context.logger.warn(`topics of a member do not arrive, so subscribers get gaps: ${fix}`, {
       member: member.address,
       error: error?.message ?? "no response",

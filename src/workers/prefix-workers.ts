@@ -27,7 +27,7 @@ export class PrefixWorkers {
   readonly maxThreads: number;
   /** The handlers of the groups, and those that have just left. */
   readonly #known: readonly ProcessStateHandlers[];
-  /** Whether those that name their methods differ in them, as in a rollout. Older clients name none. */
+  /** Whether those that name their methods differ in them, as in a rollout. */
   readonly #methodsDiffer: boolean;
 
   /**

@@ -19,7 +19,7 @@ import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
-import { sidecarWorkError } from "./older-clients.ts";
+import { sidecarWorkError } from "./sidecar-work.ts";
 import { SlowStart } from "./slow-start.ts";
 import { StepLeaseServer } from "./step-leases.ts";
 import type { Worker } from "./worker.ts";

@@ -157,9 +157,8 @@ export class WorkerSteps implements StepRunner {
       worker,
       key: context.key,
       data: request.data ?? NO_MESSAGE,
-      // Nodes of older releases may send neither id nor attempt.
-      id: context.id || runtime.random.id(),
-      attempt: context.attempt || 1,
+      id: context.id,
+      attempt: context.attempt,
       from: context.from,
       callers: currentCallersField(),
       traceparent,

@@ -236,7 +236,7 @@ export class Worker {
     const isAttempt = asAttempt !== undefined;
     const failure = failureText(value);
     const hasLapsed = () => grant.token !== token;
-    // A failure may overtake the renewal in which its worker drops its role or its grant. Older clients give no hint.
+    // A failure may overtake the renewal in which its worker drops its role or its grant. Clients of 0.11.0 give no hint.
     if (!hasExited && !signal.aborted && wasInterrupted !== false)
       await this.until(hasLapsed, wasInterrupted ? INTERRUPTED_MS : CLOSING_MS);
 

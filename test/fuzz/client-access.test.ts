@@ -30,7 +30,7 @@ const WRITE = [
   "/send",
   `${SERVICE}/Put`,
   `${SERVICE}/Purge`,
-  `${SERVICE}/HoldLock`,
+  `${SERVICE}/AcquireLock`,
   "/sos",
   "/nothing",
 ];

@@ -79,13 +79,11 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "owners/participants.ts": "rows-owners.test.ts",
   "router/health-check.ts": "decodes responses of the node's own application",
   "router/http2/hpack.ts": "http2.test.ts",
-  "router/http2/older-peer-stream.ts": "decodes fields that another node's router has encoded",
   "router/key-source.ts": "flags.test.ts",
   "router/request-keys.ts": "http1.test.ts",
   "testing/start-node.ts": "matches a flag of the user's test with one pattern",
   "testing/find-command.ts": "reads package.json files of the user, and skips an invalid one",
   "tls/authority.ts": "rows-node.test.ts",
-  "peers/older-releases/batch-wire.ts": "peer-wire.test.ts",
   "portable/stack-tag.ts": "finds its own function names in the runtime's stack trace",
   "portable/message-data.ts":
     "decodes a program's own message, and turns each failure into one error",

@@ -25,9 +25,8 @@ test("a node serves all methods between nodes", () => {
       service.typeName.startsWith("hedgerow.") && !others.some((each) => each === service),
   );
   const methods = peers.flatMap((service) => service.methods.map(nameOf));
-  // Batches and frames of links are not decoded by routes: peer-wire.test.ts, stream-frames.test.ts.
-  const { batch, carry, link } = PeerService.method;
-  const expected = methods.filter((name) => ![batch, carry, link].map(nameOf).includes(name));
+  // Frames of links are not decoded by routes: stream-frames.test.ts.
+  const expected = methods.filter((name) => name !== nameOf(PeerService.method.link));
   expect(served.sort()).toEqual(expected.sort());
 });
 
@@ -54,7 +53,6 @@ test("a message with a longer list than any node sends is rejected", () => {
     RingAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     FindRunningAlarms: { keys: many("games/1") },
-    FindAttempts: { keys: many("games/1") },
     TakeQueuedKeys: { owner: address, prefixes: many({ prefix: "games/" }) },
     LocksReleased: { locks: many({ name: "name", token: 1n }) },
   };

@@ -1,14 +1,7 @@
 import { expect } from "bun:test";
 import { isErrorCode } from "../../src/errors.ts";
 import { ErrorDetailSchema } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import {
-  BatchErrorSchema,
-  BatchRequestSchema,
-  BatchResponseSchema,
-  PeerService,
-} from "../../src/gen/hedgerow/v1/peer_pb.ts";
-import { batchRoute } from "../../src/peers/older-releases/batch.ts";
-import { readBatch } from "../../src/peers/older-releases/batch-wire.ts";
+import { BatchErrorSchema, PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decode } from "../../src/rpc/codec.ts";
 import { errorFromResponse, fromBatchError } from "../../src/rpc/errors.ts";
 import { serve } from "../../src/rpc/port.ts";
@@ -22,24 +15,20 @@ import { hostileRequest } from "./kit/requests.ts";
 import { rounds, test } from "./kit/rounds.ts";
 
 const { append, deliver } = PeerService.method;
-const NAME = "hedgerow.v1.PeerService/Append";
 const LIKELY: Plausible = {
-  method: [NAME, NAME, "hedgerow.v1.PeerService/Deliver", ""],
-  timeout_ms: [0, 1, 1_000],
   code: ["timeout", "conflict", "no_leader", "internal"],
 };
 
 function listener(logger: RecordingLogger) {
-  const shared = { clock: runtime.clock, logger };
   const routes = [
     serve(append, async ({ key }) => ({ timestamp: key.length })),
     serve(deliver, async ({ data }) => ({ data })),
   ];
   const handle = unaryRoutes({
-    ...shared,
+    clock: runtime.clock,
+    logger,
     routes,
     maxBytes: 10_000,
-    byteRoutes: [batchRoute(routes.slice(0, 1), shared)],
   });
   return async (request: Request) => handle(request, { timeout() {} }) ?? noSuchRoute(request);
 }
@@ -52,8 +41,7 @@ test("any request gets a reply, or an error that names the sender's fault", asyn
     const [path, schema] = prng.pick([
       ["Append", append.input],
       ["Deliver", deliver.input],
-      ["Batch", BatchRequestSchema],
-      ["Nothing", BatchRequestSchema],
+      ["Nothing", deliver.input],
     ] as const);
     const body = hostileBytes(prng, schema, LIKELY);
     const response = await answer(
@@ -61,31 +49,12 @@ test("any request gets a reply, or an error that names the sender's fault", asyn
     );
     statuses.add(response.status);
     const bytes = await response.bytes();
-    if (response.status === 200) {
-      if (path === "Batch") decode(BatchResponseSchema, bytes);
-      return;
-    }
+    if (response.status === 200) return;
     const error = errorFromResponse(response.status, response.headers, bytes);
     expectTyped(error, `status ${response.status} of ${path}`);
   });
   expect([...statuses].sort()).toEqual([200, 400, 404, 405, 413, 415, 501]);
   expect(logger.lines).toEqual([]);
-});
-
-test("batches and their replies are decoded, or rejected as malformed", async () => {
-  let read = 0;
-  await rounds(1_500, (prng) => {
-    for (const [schema, reader] of [[BatchRequestSchema, readBatch]] as const) {
-      const bytes = hostileBytes(prng, schema, LIKELY);
-      try {
-        reader(bytes);
-        read++;
-      } catch (error) {
-        expect(expectTyped(error, schema.name)).toBe("invalid_argument");
-      }
-    }
-  });
-  expect(read).toBeGreaterThan(100);
 });
 
 test("errors from other nodes become HedgerowErrors, whatever they contain", async () => {

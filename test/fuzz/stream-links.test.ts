@@ -3,7 +3,7 @@ import { heapStats } from "bun:jsc";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../src/errors.ts";
 import {
-  CarryRequestSchema,
+  LinkRequestSchema,
   type StreamFrameSchema,
   StreamOpeningSchema,
 } from "../../src/gen/hedgerow/v1/peer_pb.ts";
@@ -36,9 +36,7 @@ const OVER = new HedgerowError("canceled", "the connection is over");
 
 /** An envelope with these frames. */
 function carried(...frames: readonly FrameInit[]): Uint8Array<ArrayBuffer> {
-  return envelope(
-    toBinary(CarryRequestSchema, create(CarryRequestSchema, { frames: [...frames] })),
-  );
+  return envelope(toBinary(LinkRequestSchema, create(LinkRequestSchema, { frames: [...frames] })));
 }
 
 function opens(stream: number, kind: string): FrameInit {
@@ -105,7 +103,7 @@ class Liar {
   envelope(): Uint8Array {
     const { prng } = this;
     if (prng.chance(0.03)) {
-      return envelope(hostileBytes(prng, CarryRequestSchema, PLAUSIBLE));
+      return envelope(hostileBytes(prng, LinkRequestSchema, PLAUSIBLE));
     }
     const bytes = carried(...Array.from({ length: 1 + prng.int(6) }, () => this.#frame()));
     if (prng.chance(0.01)) bytes[0] = prng.pick([1, 2, 3, 255]);
@@ -161,7 +159,7 @@ function framesIn(sent: readonly Uint8Array[]) {
   for (const bytes of sent) reader.push(bytes);
   const frames: FrameInit[] = [];
   for (let next = reader.next(); next !== null; next = reader.next()) {
-    frames.push(...fromBinary(CarryRequestSchema, next.data).frames);
+    frames.push(...fromBinary(LinkRequestSchema, next.data).frames);
   }
   return frames;
 }
@@ -289,8 +287,8 @@ test("an envelope that arrives byte by byte takes little more than its size", ()
 
 test("a small message does not keep the memory of a much larger envelope", () => {
   const frame = toBinary(
-    CarryRequestSchema,
-    create(CarryRequestSchema, {
+    LinkRequestSchema,
+    create(LinkRequestSchema, {
       frames: [{ stream: 1, messages: [new Uint8Array(100_000)] }],
     }),
   );

@@ -116,7 +116,6 @@ const OTHER_STATE_TRIALS = inFolder(
 );
 const INBOX_NEIGHBORS = "test/interop/inbox-neighbors.test.ts";
 const MANY_WORKERS = "test/interop/many-workers.test.ts";
-const INBOX_REMOVALS = "test/interop/inbox-removals.test.ts";
 const MOVE_TO_SHARED_NODES = "test/process/shared-nodes/move.test.ts";
 const SHARED_NODES = inFolder("process/shared-nodes", "flag", "cut-link");
 const PLATFORM_ROLLOUT = "test/process/shared-nodes/platform-rollout.test.ts";
@@ -166,7 +165,6 @@ export const EXTENDED_ONLY: readonly string[] = [
   STATE_TRIAL,
   OTHER_STATE_TRIALS,
   INBOX_NEIGHBORS,
-  INBOX_REMOVALS,
   MANY_WORKERS,
   MOVE_TO_SHARED_NODES,
   SHARED_NODES,
@@ -320,7 +318,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     files: [
       ...inFolder("interop", "inbox-{trial,controls}"),
       INBOX_NEIGHBORS,
-      INBOX_REMOVALS,
       ...OTHER_STATE_TRIALS,
       "test/process/blocking-handlers.test.ts",
       DELETED_ACTORS,

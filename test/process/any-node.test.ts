@@ -11,7 +11,6 @@ import {
   timeUntil,
 } from "../kit/real-time.ts";
 import { Balancer } from "./balancer.ts";
-import { StreamFailure, serverStream } from "./faults/server-stream.ts";
 import { HOLD, HoldCommand } from "./hold-command.ts";
 import { type Answer, callApi, Cluster, type Node } from "./processes.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
@@ -23,18 +22,17 @@ const KEPT_MS = LEASE_MS + 2_000;
 const RELEASE_MS = 1_000;
 const POLL_EVERY_MS = 500;
 
-const LOCK = { method: "HoldLock", request: { leaseMs: LEASE_MS } } as const;
-const PERMIT = { method: "HoldSemaphore", request: { limit: 1 } } as const;
+const LOCK = { method: "AcquireLock", request: { leaseMs: LEASE_MS } } as const;
+const PERMIT = { method: "AcquireSemaphore", request: { limit: 1 } } as const;
 
 type Claim = typeof LOCK | typeof PERMIT;
 
 /** Acquires a claim at a URL, calls `held`, keeps the claim until `ended` aborts, and releases it. */
 type Keep = (url: string, name: string, held: () => void, ended: AbortSignal) => Promise<void>;
 
-/** Whether a stall explains a renewal's error: the called node may not reach the stream's node, or has dropped it. */
+/** Whether a stall explains a renewal's error. */
 function mayMissNode(code: string): boolean {
-  const hasDroppedMember = cluster.nodes.some(({ stderr }) => stderr.includes("member left"));
-  return !judgesTime() && (code === "unavailable" || (code === "not_found" && hasDroppedMember));
+  return !judgesTime() && code === "unavailable";
 }
 
 /** Calls `renew` until `ended` aborts. Throws if a renewal fails, or if a lease has expired. */
@@ -68,18 +66,6 @@ const byCommand =
     expect([await command.ended(), command.stderr]).toEqual([128 + 15, ""]);
   };
 
-const byStream =
-  ({ method, request }: Claim): Keep =>
-  async (url, name, held, ended) => {
-    const hold = crypto.randomUUID();
-    const { signal } = new AbortController();
-    const stream = serverStream({ url }, method, { ...request, name, hold }, signal);
-    expect((await stream.next()).done).toBe(false);
-    held();
-    await keepRenewed(ended, () => callApi(url, "KeepHold", { hold }));
-    await stream.return(); // a stream without a later use might be collected as garbage, which ends it
-  };
-
 const byUnaryCalls: Keep = async (url, name, held, ended) => {
   await keepRenewed(ended, async () => {
     const permit = { name, limit: 1, owner: "http" };
@@ -94,8 +80,6 @@ const byUnaryCalls: Keep = async (url, name, held, ended) => {
 const CLIENTS: readonly (readonly [string, Claim, Keep])[] = [
   ["lock-command", LOCK, byCommand((name) => ["lock", name, "--lease", `${LEASE_MS}ms`])],
   ["permit-command", PERMIT, byCommand((name) => ["semaphore", "acquire", name, "--limit", "1"])],
-  ["lock-stream", LOCK, byStream(LOCK)],
-  ["permit-stream", PERMIT, byStream(PERMIT)],
   ["permit-unary", PERMIT, byUnaryCalls],
 ];
 
@@ -106,18 +90,12 @@ const testInRealTime = realTimeTests(120_000, async () => {
   await cluster.settled();
 });
 
-/** Tries to acquire a claim at once. Returns the error's code, or null if the claim was free. */
+/** Tries to acquire a claim at once, and keeps it. Returns the error's code, or null if the claim was free. */
 async function refusal(name: string, { method, request }: Claim) {
-  const ended = new AbortController();
   const [node] = cluster.nodes as [Node];
-  try {
-    await serverStream(node, method, { ...request, name, wait: "0s" }, ended.signal).next();
-    return null;
-  } catch (error) {
-    return error instanceof StreamFailure ? error.code : String(error);
-  } finally {
-    ended.abort();
-  }
+  const hold = method === "AcquireSemaphore" && { hold: crypto.randomUUID() };
+  const answer = await callApi(node.url, method, { ...request, ...hold, name, wait: "0s" });
+  return answer.ok ? null : answer.code;
 }
 
 for (const [unit, kind] of [

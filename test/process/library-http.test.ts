@@ -145,21 +145,15 @@ test("after a failed start and after a stop the port is free", async () => {
   expect((await start(options)).httpUrl).toBe(`http://${options.http}`);
 });
 
-test("at SIGTERM a pod releases its clients' locks, and no put of a client with two addresses fails", async () => {
+test("at a pod's SIGTERM, no put of a client with two addresses fails", async () => {
   const folder = await testFolder();
   const { pod, url } = await startPod(folder, { http: ANY_PORT });
   const store = `sqlite:${join(folder, "hedgerow.db")}`;
   const other = await start({ store, address: ANY_PORT, http: ANY_PORT, lease: "60s" });
-  const held = createClient({ addresses: [url] }).holdLock({ name: "billing", leaseMs: 600_000 });
-  const events = held[Symbol.asyncIterator]();
-  await events.next();
-  const heldEnd = Array.fromAsync({ [Symbol.asyncIterator]: () => events }).catch((error) => error);
   const client = createClient({ addresses: [url, other.httpUrl ?? ""], timeoutMs: 60_000 });
   await client.put({ key: "k", value: "before" });
   pod.child.kill("SIGTERM");
   while (pod.child.signalCode === null) await client.put({ key: "k", value: "meanwhile" });
   await pod.ended();
   expect([pod.child.signalCode, pod.stderr]).toEqual(["SIGTERM", ""]);
-  expect(await heldEnd).toMatchObject({ code: "stopped" });
-  await other.lock("billing").acquire({ timeoutMs: 60_000 });
 });

@@ -4,7 +4,7 @@ import { rename, writeFile } from "node:fs/promises";
 import { connect } from "node:http2";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
-import { expectWithin, realTimeTests, timeUntil, within } from "../kit/real-time.ts";
+import { expectWithin, realTimeTests, timeUntil } from "../kit/real-time.ts";
 import { Cluster, freePlaces, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
@@ -79,7 +79,7 @@ class Stream {
 }
 
 testInRealTime(
-  "when a token is removed from the file, its streams end and their claims are free; others stay",
+  "when a token is removed from the file, its streams end, and others stay",
   async () => {
     const file = join(await temporaryFolder(), "tokens");
     /** Replaces the file, as Kubernetes does when a Secret changes. */
@@ -108,9 +108,6 @@ testInRealTime(
         const requests: [string, object | Uint8Array][] = [
           ["WatchMembers", {}],
           ["WatchMembers", new Uint8Array()],
-          ["HoldLock", Buffer.from([10, name.length + 2, ...Buffer.from(`${name}-b`)])],
-          ["HoldLock", { name, leaseMs: 60_000 }],
-          ["HoldSemaphore", { name, limit: 3 }],
           ["StreamToLeader", { data: "aGk=" }],
           ["WatchLog", { key: `${name}-none` }],
           ["SpillWrite", { name }],
@@ -120,10 +117,6 @@ testInRealTime(
     );
     const answering = streams.filter(({ method }) => !SILENT.includes(method));
     await until("the streams flow", () => answering.every(({ isAnswered }) => isAnswered));
-    for (const protocol of PROTOCOLS) {
-      const taken = { name: `${protocol}-${KEPT.token}`, leaseMs: 60_000 };
-      streams.push(new Stream(node, protocol, REMOVED, "HoldLock", taken));
-    }
     expect(streams.filter(({ end }) => end !== null).map(String)).toEqual([]);
 
     await list(`rw ${KEPT.token}`, `ro ${READ_ONLY.token}`);
@@ -134,12 +127,5 @@ testInRealTime(
     const ends = streams.map((stream) => `${stream}: ${stream.end}`);
     expect(ends).toEqual(streams.map((stream) => `${stream}: ${stream.expected}`));
     expectWithin("their streams have ended", took, WITHIN_MS);
-
-    const next = PROTOCOLS.map((protocol) => {
-      const freed = { name: `${protocol}-${REMOVED.token}` };
-      return new Stream(node, protocol, KEPT, "HoldLock", freed);
-    });
-    await within("their locks are free", 2_000, () => next.every(({ isAnswered }) => isAnswered));
-    expect(next.map(({ end }) => end)).toEqual([null, null]);
   },
 );

@@ -11,7 +11,6 @@ import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
 import { CALL_COLUMNS, callCells, callJson } from "../inbox/call-output.ts";
-import { lacksInboxService } from "../inbox/older-nodes.ts";
 import { entryJson } from "../keys/entry-output.ts";
 import { keyText, printJson, table } from "../output.ts";
 import { timeCell } from "../schedules/run-output.ts";
@@ -79,7 +78,7 @@ async function readFirstCalls(
   } catch (error) {
     if (!HedgerowError.is(error) || error.code === "canceled") throw error;
     const none = { calls: [], next: "" };
-    if (lacksInboxService(error)) return none;
+    if (error.code === "not_supported") return none;
     return { ...none, warning: `cannot read the queued calls: ${oneLine(error.message)}` };
   }
 }

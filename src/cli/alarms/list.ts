@@ -130,8 +130,7 @@ async function* readAlarms(
   let after = "";
   do {
     const page = await client.alarms({ prefix, phases, retrying, after, limit: PAGE_ALARMS });
-    // Without phases, a node before 0.8.0 returns all alarms.
-    yield phases.length > 0 ? page.alarms : page.alarms.filter((alarm) => alarm.retrying);
+    yield page.alarms;
     after = page.next;
   } while (after !== "");
 }

@@ -1,5 +1,5 @@
 import { readLease } from "../../lease/cluster-lease.ts";
-import { findLockName } from "../../lease/older-release.ts";
+import { findLockName } from "../../lease/find-lock-name.ts";
 import { leaseTiming } from "../../lease/timing.ts";
 import { changeSharding } from "../../owners/cluster-sharding.ts";
 import { checkShards, PLACEMENTS } from "../../owners/sharding.ts";

@@ -1,6 +1,6 @@
 // Nodes of `dev` and test nodes have no tokens. In a real cluster they would open all its data, and one could lead.
 import { usageError } from "../../errors.ts";
-import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
+import { GO_DEFAULT_LEASE_MS } from "../../lease/go-timing.ts";
 import { leaseTiming } from "../../lease/timing.ts";
 import { isLoopback, parseHostPort } from "../../runtime/hosts.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -85,7 +85,7 @@ async function findRenewingLeader(
 
 /** Milliseconds within which a running cluster changes its lock's row. */
 function timeToChangeMs({ writer, ageMs, leaseMs }: LockRow): number {
-  const { takeoverAgeMs } = leaseTiming(leaseMs ?? OLDER_RELEASE_LEASE_MS);
+  const { takeoverAgeMs } = leaseTiming(leaseMs ?? GO_DEFAULT_LEASE_MS);
   const leftMs = Math.max(0, takeoverAgeMs - (ageMs ?? 0));
   // `dev` and test nodes leave rows with a loopback address, and must restart without a delay.
   return isOnLoopback(writer) ? leftMs : leftMs + TAKEOVER_MS;

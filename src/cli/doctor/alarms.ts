@@ -2,13 +2,10 @@ import { HedgerowError, messageOf } from "../../errors.ts";
 import type {
   AlarmCountsResponse,
   AlarmStatus,
-  MemberStatus,
   PrefixAlarms,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
 import { printedCommand } from "../../runtime/printed-command.ts";
-import { ignoresNamedAlarms } from "../../states/alarms/older-leader.ts";
-import { NAMED_ALARM_ROWS } from "../../states/stored-alarm.ts";
 import { lateCauseLines } from "../alarms/alarm-output.ts";
 import type { HedgerowClient } from "../client.ts";
 import { timeJson } from "../schedules/run-output.ts";
@@ -16,67 +13,20 @@ import { timeJson } from "../schedules/run-output.ts";
 /** Short, since the checks of store and leader already explain why a node does not respond. */
 const CALL = { timeoutMs: 2_000 };
 
-type Member = Pick<MemberStatus, "address" | "release" | "passive">;
-
-/** Checks that alarms fire. A cluster without state prefixes has no findings. `leader`: its address, or empty. */
+/** Checks that alarms fire. A cluster without state prefixes has no findings. */
 export async function checkAlarms(
-  client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts" | "alarms" | "list">,
-  members: readonly Member[],
-  leader: string,
+  client: Pick<HedgerowClient, "statePrefixes" | "alarmCounts" | "alarms">,
 ): Promise<Finding[]> {
-  const isOlder = (address: string) =>
-    members.some((member) => member.address === address && firesNoAlarms(member));
   try {
     if ((await client.statePrefixes({}, CALL)).prefixes.length === 0) return [];
   } catch (error) {
-    if (HedgerowError.is(error, "not_supported")) return []; // an older node, or one without a log
+    if (HedgerowError.is(error, "not_supported")) return []; // a node without a log
     return [passed("alarms", `warning: not checked: ${failedBy("alarms", error).says}`)];
   }
-  const owners = checkOwners(members.filter(({ address }) => address !== leader));
-  if (isOlder(leader)) {
-    const problem = `the leader ${leader} has a release before 0.6.0, so no alarm fires`;
-    return [failed("alarms", problem, "update that node"), ...owners];
-  }
-  const counted = await client.alarmCounts({}, CALL).then(
+  return await client.alarmCounts({}, CALL).then(
     async (counts) => [...checkCounts(counts), ...(await checkRetries(client, counts))],
     (error: unknown) => [failedBy("alarms", error)],
   );
-  const release = members.find(({ address }) => address === leader)?.release ?? "";
-  const waiting = ignoresNamedAlarms(release) ? await checkNamedAlarms(client, leader) : [];
-  // That leader's counts omit the named alarms, so they must not say that all is well.
-  return [...owners, ...waiting, ...counted.filter(({ ok }) => !ok || waiting.length === 0)];
-}
-
-/** Fails if a named alarm is stored. Call it only for a leader that ignores them. */
-async function checkNamedAlarms(
-  client: Pick<HedgerowClient, "list">,
-  leader: string,
-): Promise<Finding[]> {
-  const problem = `the leader ${leader} has a release before 0.8.0, so named alarms wait`;
-  try {
-    let pageToken = "";
-    do {
-      const request = { prefix: NAMED_ALARM_ROWS, limit: 1, pageToken, renewSnapshot: true };
-      const page = await client.list(request, CALL);
-      if (page.entries.length > 0) return [failed("alarms", problem, "update that node")];
-      pageToken = page.nextPageToken;
-    } while (pageToken !== "");
-    return [];
-  } catch (error) {
-    return [failedBy("alarms", error)];
-  }
-}
-
-function firesNoAlarms({ release }: Member): boolean {
-  return Bun.semver.satisfies(release || "0.1.0", "<0.6.0");
-}
-
-function checkOwners(members: readonly Member[]): Finding[] {
-  const older = members.filter((member) => !member.passive && firesNoAlarms(member));
-  if (older.length === 0) return [];
-  const addresses = older.map(({ address }) => address).join(", ");
-  const problem = `alarms wait while a release before 0.6.0 owns their keys, as at ${addresses}`;
-  return [failed("alarms", problem, "finish the update")];
 }
 
 function checkCounts({ prefixes, partial }: AlarmCountsResponse): Finding[] {
@@ -124,7 +74,7 @@ function problemsOf(counts: PrefixAlarms): Finding[] {
   ];
 }
 
-/** An older leader names no causes, and neither does one that has not notified the owners yet. */
+/** A leader that has not notified the owners yet names no causes. */
 function lateFindings(counts: PrefixAlarms): Finding[] {
   const { prefix, late } = counts;
   const causes = lateCauseLines(counts);

@@ -50,7 +50,7 @@ export function checkCluster(
 }
 
 function checkReach(asked: string, nodes: readonly NodeReport[]): Finding[] {
-  const silent = nodes.filter(({ error }) => error !== "" && error !== "not_supported");
+  const silent = nodes.filter(({ error }) => error !== "");
   if (silent.length === 0)
     return [
       passed("members", `${nodes.length} ${nodes.length === 1 ? "node answers" : "nodes answer"}`),

@@ -111,9 +111,7 @@ export default command({
       ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
       ...checkProcesses(answered),
       ...checkWorkers(answered),
-      ...(running === null
-        ? []
-        : await asking.race(checkNodeAlarms(context, node.choice, running))),
+      ...(running === null ? [] : await asking.race(checkNodeAlarms(context, node.choice))),
       ...(canReadStore ? await asking.race(checkInbox(context, node.choice, isHeld)) : []),
       ...(canReadStore ? await asking.race(checkSharedSchedules(context, node.choice)) : []),
     ];
@@ -163,11 +161,7 @@ function storeOf(
   return { ...running, spec: findAdapter(reported)?.fromReport?.(reported) ?? reported };
 }
 
-async function checkNodeAlarms(
-  context: CliContext,
-  choice: ServerChoice,
-  { members, leader }: StatusResponse,
-): Promise<Finding[]> {
+async function checkNodeAlarms(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
   await using node = await OpenServers.open(context, choice);
-  return await checkAlarms(node.client({ retries: 0 }), members, leader);
+  return await checkAlarms(node.client({ retries: 0 }));
 }

@@ -3,7 +3,7 @@ import { failed, type Finding, passed } from "../../observe/finding.ts";
 
 /**
  * Fails for owners of keys that differ, unless a rollout explains it. Other gaps are warnings. `ofNodes` has the findings
- * of `checkCluster`, which compares `onSend` too, also on older nodes, but sees no standby.
+ * of `checkCluster`, which compares `onSend` too, but sees no standby.
  */
 export function checkHandlerGaps(
   gaps: readonly HandlerGap[],

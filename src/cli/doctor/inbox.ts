@@ -11,7 +11,6 @@ import { HOLD_FIX } from "../../store/restore-hold.ts";
 import { type ServerChoice, withClient } from "../client.ts";
 import type { CliContext } from "../context.ts";
 import { oldestText, waitingText } from "../inbox/call-output.ts";
-import { lacksInboxService } from "../inbox/older-nodes.ts";
 
 const TIMEOUT_MS = 5_000;
 
@@ -28,7 +27,7 @@ export async function checkInbox(
   try {
     return await withClient(context, calls, (client) => readFindings(client, isHeld));
   } catch (error) {
-    if (lacksInboxService(error)) return [];
+    if (HedgerowError.is(error, "not_supported")) return [];
     // For example, the nodes lack their rights on the table. They then deliver no call.
     if (HedgerowError.is(error, "store_failed")) {
       if (!error.message.includes("permission denied")) return [failedBy("inbox", error)];
@@ -89,8 +88,7 @@ async function readProblems(
 }
 
 function fixOfLateCall(call: QueuedCallStatus | undefined): string {
-  if (!call?.error)
-    return 'see "hedgerow inbox --waiting", and check that the service runs, and that no node is older than 0.10.0';
+  if (!call?.error) return 'see "hedgerow inbox --waiting", and check that the service runs';
   if (call.phase === "stopped")
     return 'repair the handler, and then run "hedgerow inbox retry KEY" with that key, since this call has stopped';
   return 'finish the rollout or repair the handler, and the call runs by itself; "hedgerow inbox" shows the errors of all calls; if the method or its arguments are wrong, "hedgerow inbox discard --prefix PREFIX --method METHOD" deletes all queued calls of that method';

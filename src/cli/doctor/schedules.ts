@@ -19,8 +19,8 @@ export async function checkSharedSchedules(
     const { schedules } = await withClient(context, calls, (client) => client.sharedSchedules({}));
     return schedules.length === 0 ? [] : [passed("schedules", warningOf(schedules))];
   } catch (error) {
-    // A node without a log has no schedules. An older node lacks the method, and so takes it for a write.
-    if (HedgerowError.is(error, "not_supported", "forbidden")) return [];
+    // A node without a log has no schedules.
+    if (HedgerowError.is(error, "not_supported")) return [];
     return [passed("schedules", `warning: not checked: ${messageOf(error)}`)];
   }
 }

@@ -1,5 +1,6 @@
 import { readLease } from "../../lease/cluster-lease.ts";
-import { findLockName, OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
+import { findLockName } from "../../lease/find-lock-name.ts";
+import { GO_DEFAULT_LEASE_MS } from "../../lease/go-timing.ts";
 import { otherClustersWarning } from "../../lease/other-clusters.ts";
 import { lockRowName } from "../../lease/row-name.ts";
 import { leaseTiming, maxRoundTripMs } from "../../lease/timing.ts";
@@ -148,7 +149,7 @@ async function liveHolder(
 }
 
 function leaseOf(holder: LockRow, { leaseMs }: Pick<StoreTarget, "leaseMs">): number {
-  return holder.leaseMs ?? leaseMs ?? OLDER_RELEASE_LEASE_MS;
+  return holder.leaseMs ?? leaseMs ?? GO_DEFAULT_LEASE_MS;
 }
 
 function checkLease(holder: LockRow, leaseMs: number | null): Finding[] {

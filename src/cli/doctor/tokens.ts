@@ -1,23 +1,16 @@
 import type { NodeReport } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { parseTokenList, parseTokens, scopeWarnings } from "../../http/access/tokens.ts";
-import { lacksScopes, OLDER_READERS_PROBLEM } from "../../node/older-token-readers.ts";
 import { failed, type Finding, passed } from "../../observe/finding.ts";
 import { readSecretFile } from "../../runtime/secret-file.ts";
 import type { ServeConfig } from "../flags.ts";
 
-/** Fails for a token file that is invalid, and warns of scopes beside an older member. */
+/** Fails for a token file that is invalid. */
 export function checkTokens(nodes: readonly NodeReport[]): Finding[] {
   const invalid = nodes.filter(({ condition }) => Boolean(condition?.tokenProblem));
   const byProblem = Map.groupBy(invalid, ({ condition }) => condition?.tokenProblem ?? "");
-  const findings = [...byProblem].map(([problem, group]) =>
+  return [...byProblem].map(([problem, group]) =>
     failed("tokens", `the token file is invalid at ${firstOf(group)}`, problem),
   );
-  const older = nodes.filter(({ condition, error }) =>
-    condition === undefined ? error === "not_supported" : lacksScopes(condition.release),
-  );
-  if (older.length === 0 || !nodes.some(({ condition }) => Boolean(condition?.scopes)))
-    return findings;
-  return [...findings, passed("tokens", `warning: ${firstOf(older)}: ${OLDER_READERS_PROBLEM}`)];
 }
 
 /** Warns of rights without an effect among the tokens of the local node's settings. */

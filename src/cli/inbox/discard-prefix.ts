@@ -69,11 +69,6 @@ async function confirm({ takeKeys, stderr, stop }: CliContext, calls: string): P
 }
 
 function discardError(cause: unknown, discarded: number): unknown {
-  // An older node ignores the ids, and so finds the request incomplete.
-  if (HedgerowError.is(cause, "invalid_argument")) {
-    const problem = "a node before 0.11.0 cannot discard the calls of a prefix";
-    cause = new HedgerowError("not_supported", `${problem}: update that node`, { cause });
-  }
   if (discarded === 0) return cause;
   const { code } = HedgerowError.from(cause);
   return new HedgerowError(code, `after discarding ${callCount(discarded)}: ${messageOf(cause)}`, {

@@ -35,7 +35,7 @@ export default command({
     const options = { noAppend, directWrite, id, fence: fence ?? undefined };
     const written = await withClient(context, config, async (client) => {
       if (ttl === null) return await client.put({ key, value, ifVersion, ...options });
-      // Put has no ttl, since a node of an older release would ignore it.
+      // Put has no ttl.
       const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
       const puts = [{ key, value, ttl: durationFromMs(ttl) }];
       return await client.transact({ conditions, puts, ...options });

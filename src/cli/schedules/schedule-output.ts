@@ -6,7 +6,7 @@ import { outcomeCell, runJson, timeCell, timeJson } from "./run-output.ts";
 const HEADING = ["NAME", "CRON", "ZONE", "NEXT", "LAST", "OUTCOME", "NOTE"];
 
 export function scheduleJson(schedule: ScheduleStatus) {
-  const { name, cron, timeZone, next, pausedAt, lastSuccess, runs, legacyHolder } = schedule;
+  const { name, cron, timeZone, next, pausedAt, lastSuccess, runs } = schedule;
   return {
     name,
     cron,
@@ -15,7 +15,6 @@ export function scheduleJson(schedule: ScheduleStatus) {
     pausedAt: timeJson(pausedAt),
     lastSuccess: timeJson(lastSuccess),
     runs: runs.map(runJson),
-    legacyHolder: legacyHolder || null,
   };
 }
 
@@ -42,9 +41,7 @@ function lastRunOf({ runs }: ScheduleStatus): RunStatus | undefined {
 }
 
 function noteCell(schedule: ScheduleStatus): string {
-  const { pausedAt, legacyHolder } = schedule;
+  const { pausedAt } = schedule;
   const last = lastRunOf(schedule);
-  if (legacyHolder !== "")
-    return `held by ${legacyHolder} of an older release: its expression and rules count`;
   return pausedAt === undefined ? (last?.error ?? "") : `paused since ${timeCell(pausedAt)}`;
 }

@@ -14,7 +14,7 @@ interface Circumstances {
 
 /**
  * The values of `--attach` and `--shards` that the other flags imply, and how the node treats attached processes. Flags
- * that older releases accept imply nothing, except on a temporary store.
+ * that 0.11.0 accepts without them imply nothing, except on a temporary store.
  *
  * With state prefixes or `--workers`, `shards` stays null, since the node then reads the number from its store.
  */

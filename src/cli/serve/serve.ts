@@ -278,7 +278,7 @@ function routeOf(config: ServeConfig, logger: Logger) {
 function refuseRouteDetails(config: ServeConfig, logger: Logger): void {
   const { routeKey, routeHeader, routeHealth, routeDrain } = config;
   const problem = "this node routes no requests: give --route and --route-to, or leave it out";
-  // Only a warning, since older releases start with this flag alone.
+  // Only a warning, since 0.11.0 starts with this flag alone.
   if (routeHeader !== null && routeHeader !== DEFAULT_KEY_HEADER)
     logger.warn(`--route-header ${routeHeader}: ${problem}`);
   const details = {

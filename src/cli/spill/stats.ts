@@ -79,7 +79,7 @@ function statusOf(status: SpillStatus) {
   const { memoryBytes = 0n, diskBytes = 0n, expiry } = limits ?? {};
   return {
     name,
-    handle, // absent at an older node
+    handle,
     records: Number(records),
     bytes: Number(bytes),
     tiers: tiersOf(status),

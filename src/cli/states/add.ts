@@ -1,5 +1,4 @@
 import { partialPrefixProblem } from "../../api/checks/keys.ts";
-import { HedgerowError } from "../../errors.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
@@ -30,13 +29,8 @@ export default command({
       const isPartial = partialPrefixProblem(prefix) !== null;
       if (isPartial && !(await client.statePrefixes({})).prefixes.includes(prefix))
         checkWholePrefix(prefix, config.partial);
-      const request = { prefix, trimHistory: config.trimHistory, partial: config.partial };
-      if (keepHistoryMs === undefined) return await client.addStatePrefix(request);
-      // An older node would add the prefix, and ignore the time.
-      if ((await client.statePrefixes({})).history === undefined) throw olderNodeError();
-      const response = await client.addStatePrefix({ ...request, keepHistoryMs });
-      if (response.keepHistoryMs === undefined) throw olderNodeError();
-      return response;
+      const { trimHistory, partial } = config;
+      return await client.addStatePrefix({ prefix, trimHistory, keepHistoryMs, partial });
     });
     if (config.json) return printJson(context.stdout, { prefix, added, keepHistoryMs });
     const name = JSON.stringify(prefix);
@@ -46,8 +40,3 @@ export default command({
     else if (!added) context.stdout.write(`${name} is a state prefix already\n`);
   },
 });
-
-function olderNodeError(): HedgerowError {
-  const problem = "the node has a release before 0.9.0, which lacks --keep-history";
-  return new HedgerowError("not_supported", `${problem}: update all nodes first`);
-}

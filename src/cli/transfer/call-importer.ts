@@ -1,7 +1,5 @@
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../../errors.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
-import { lacksRoute } from "../../rpc/proxy-error.ts";
 import { type ExportedCall, RecordSpool } from "./export-records.ts";
 import type { ImportJournal } from "./import-journal.ts";
 import type { RecordCounts, RecordImport } from "./import-plan.ts";
@@ -39,16 +37,14 @@ export class CallImporter implements Disposable {
     try {
       for (const calls of this.input.batches()) await this.#planBatch(calls);
     } catch (cause) {
-      const isOld = isUnknownMethod(cause) || lacksRoute(cause);
-      if (!HedgerowError.is(cause) || !(isOld || cause.code === "not_supported")) throw cause;
+      if (!HedgerowError.is(cause, "not_supported")) throw cause;
       if (this.options.skipInvalid && this.#decided.count === 0) {
         this.#counts.invalid = this.input.count;
         return;
       }
       const problem = `the input has ${countOf(this.input.count, "queued call")}, so nothing was written`;
-      const obstacle = isOld ? "this node cannot import queued calls: update it" : cause.message;
       const fix = "or add --skip-invalid to leave the calls out";
-      throw new HedgerowError("not_supported", `${problem}; ${obstacle}, ${fix}`, { cause });
+      throw new HedgerowError("not_supported", `${problem}; ${cause.message}, ${fix}`, { cause });
     }
   }
 

@@ -42,15 +42,14 @@ async function trySetTime(
   keepHistoryMs: number,
   storedMs: number | undefined,
 ): Promise<string | null> {
-  const olderNode = "the node is older than 0.9.0";
-  if (storedMs === undefined) return `it is no state prefix here, or ${olderNode}`;
+  if (storedMs === undefined) return "it is no state prefix here";
   if (storedMs !== DEFAULT_HISTORY_MS) return `it has its own time of ${historyText(storedMs)}`;
   if (dryRun) return null;
   try {
-    const response = await client.addStatePrefix({ prefix, keepHistoryMs });
-    return response.keepHistoryMs === undefined ? olderNode : null;
+    await client.addStatePrefix({ prefix, keepHistoryMs });
+    return null;
   } catch (error) {
-    if (!HedgerowError.is(error, "not_supported", "unavailable", "too_large")) throw error;
+    if (!HedgerowError.is(error, "too_large")) throw error;
     return error.message;
   }
 }

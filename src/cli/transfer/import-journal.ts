@@ -39,7 +39,7 @@ export function digestOf(...texts: readonly string[]): string {
 /**
  * Remembers in the cluster which entries of one input were imported.
  *
- * An actor's entry is stored as a digest of its key and value, which older releases read too. These rows are
+ * An actor's entry is stored as a digest of its key and value. These rows are
  * `INPUT/ROUND/DIGEST`. A round lasts until an import is complete, and then `--replace` begins the next.
  *
  * A plain key is stored only as its index in the input, in the rows `INPUT/DIGEST`. The rows outlast a purge of the key,

@@ -14,7 +14,6 @@ import { importPauses } from "./pauses.ts";
 import { countOf, groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
 import { quotedKey, readInput } from "./read-input.ts";
-import { readStatePrefixes } from "./read-state-prefixes.ts";
 
 /** Alarms that are checked at once. */
 const SCAN_KEYS = 100;
@@ -72,7 +71,7 @@ export default command({
     }
     const { keys, pauses, calls } = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
-      const prefixes = await readStatePrefixes(client);
+      const { prefixes } = await client.statePrefixes({});
       const warning = silentAlarmsWarning(prefixes, spool);
       if (warning !== null) await progress.remark(warning);
       const alarmRoots = ALARM_ROOTS.filter((root) => spool.hasPrefix(root));
@@ -130,13 +129,13 @@ export default command({
 });
 
 /** Problem and fix of the input's alarms that are under no state prefix of the cluster; null if there are none. */
-function silentAlarmsWarning(prefixes: readonly string[] | null, spool: KeySpool): string | null {
+function silentAlarmsWarning(prefixes: readonly string[], spool: KeySpool): string | null {
   let first: string | undefined;
   let count = 0;
   for (const root of ALARM_ROOTS) {
     for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: root })) {
       const keys = batch.map((alarm) => alarm.key.slice(root.length));
-      const silent = keys.filter((key) => !prefixes?.some((prefix) => key.startsWith(prefix)));
+      const silent = keys.filter((key) => !prefixes.some((prefix) => key.startsWith(prefix)));
       first ??= silent[0];
       count += silent.length;
     }
@@ -144,9 +143,7 @@ function silentAlarmsWarning(prefixes: readonly string[] | null, spool: KeySpool
   if (first === undefined) return null;
   const problem = `${alarmCount(count)} may never fire, such as that of ${quotedKey(first)}`;
   const add = 'run "hedgerow states add PREFIX --trim-history"';
-  return prefixes === null
-    ? `${problem}, since this node has an older release: update the nodes, then ${add}`
-    : `${problem}, which is under no state prefix: ${add}`;
+  return `${problem}, which is under no state prefix: ${add}`;
 }
 
 function restoredAlarmsWarning(count: number, dryRun: boolean): string {

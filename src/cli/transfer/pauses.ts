@@ -2,12 +2,7 @@
 import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { HedgerowError } from "../../errors.ts";
 import { SCHEDULE_ROWS } from "../../keys/read/prefix-rules.ts";
-import {
-  markPause,
-  maskExpression,
-  unmarkPause,
-  unmaskExpression,
-} from "../../schedules/older-releases.ts";
+import { rowOfState, stateOfRow } from "../../schedules/stored-forms.ts";
 import { isPaused, withPauseChange } from "../../schedules/schedule-pause.ts";
 import {
   parsePauseChange,
@@ -86,7 +81,7 @@ async function importPause(
     return "created";
   }
   const key = STATE_ROWS + name;
-  const value = JSON.stringify(maskExpression(markPause(pausedState(pause, copy?.value))));
+  const value = JSON.stringify(rowOfState(pausedState(pause, copy?.value)));
   try {
     const conditions = [{ key, version: row?.version ?? "" }];
     await client.transact({ conditions, puts: [{ key, value }], noAppend: true });
@@ -101,7 +96,7 @@ async function importPause(
 /** Returns null for a damaged state. */
 function stateOf(text: string, change: string | undefined): ScheduleState | null {
   const row = parseState(text);
-  return row && withPauseChange(unmarkPause(unmaskExpression(row)), parsePauseChange(change ?? ""));
+  return row && withPauseChange(stateOfRow(row), parsePauseChange(change ?? ""));
 }
 
 /** The state of a schedule that no process has declared. `copy` is the value of its key `schedule/NAME`. */

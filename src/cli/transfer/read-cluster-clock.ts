@@ -4,7 +4,7 @@ import type { HedgerowClient } from "../client.ts";
 
 /**
  * Returns a function for the cluster's present time, in milliseconds since the epoch. Keys expire by the database's
- * clock, which may differ from this machine's. Nodes up to 0.2.0 do not report that time, so this machine's is used.
+ * clock, which may differ from this machine's. A node without a log reports no time, so this machine's is used.
  */
 export async function readClusterClock(
   client: HedgerowClient,

@@ -2,7 +2,6 @@ import type { FullClient } from "../../client/protocol-client.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { ListQueuedCallsResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf } from "../../rpc/timestamp.ts";
-import { lacksInboxService } from "../inbox/older-nodes.ts";
 import type { ExportedCall } from "./export-records.ts";
 
 /** Yields the queued calls under a prefix that have not ended, each key's in their order. */
@@ -33,7 +32,7 @@ async function readPage(
   } catch (cause) {
     if (!HedgerowError.is(cause) || cause.code === "canceled") throw cause;
     // A proxy that lacks the route looks like a node without an inbox, but such a node names no inbox.
-    if (lacksInboxService(cause) && !(await client.status({ askInbox: true })).inboxId)
+    if (cause.code === "not_supported" && !(await client.status({ askInbox: true })).inboxId)
       return { calls: [], next: "" };
     const problem = "cannot read the queued calls, so nothing was exported";
     throw new HedgerowError(cause.code, `${problem}: ${cause.message}`, { cause });

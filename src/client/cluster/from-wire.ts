@@ -66,13 +66,13 @@ export function memberFromWire(member: wire.MemberStatus): MemberInfo {
 }
 
 export function scheduleFromWire(schedule: wire.ScheduleStatus): ScheduleInfo {
-  const { name, cron, timeZone, next, pausedAt, lastSuccess, runs, legacyHolder } = schedule;
+  const { name, cron, timeZone, next, pausedAt, lastSuccess, runs } = schedule;
   const times = {
     next: dateOf(next),
     pausedAt: dateOf(pausedAt),
     lastSuccess: dateOf(lastSuccess),
   };
-  const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
+  const history = { runs: runs.map(runFromWire) };
   return { name, cron, timeZone, ...times, ...history };
 }
 

@@ -52,7 +52,6 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   schedules: "read",
   scheduleRuns: "read",
   sharedSchedules: "read",
-  keepHold: "idempotent",
   // The granting node returns the same grant. At worst, a lock without a holder stays locked until its lease expires.
   acquireLock: "idempotent",
   releaseLock: "idempotent",
@@ -85,8 +84,6 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   broadcast: "at most once",
   streamToLeader: "at most once",
   streamBroadcast: "at most once",
-  holdLock: "at most once",
-  holdSemaphore: "at most once",
   spillWrite: "at most once",
   spillClose: "at most once",
   batchReads: "read",

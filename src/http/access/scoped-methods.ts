@@ -191,7 +191,7 @@ export function itemRefusal(scope: Scope, request: ItemRequest): HedgerowError |
 
 /** The error for a path that no scope may call. */
 export function closedError(scope: Scope, path: string): HedgerowError {
-  // Clients take a `forbidden` with the whole path of some methods for the response of an older node.
+  // Clients of 0.11.0 take a `forbidden` with the whole path of some methods for a missing method.
   const call = path.replace(/^\/hedgerow\.v1\.\w+\//, "");
   return scope.refusalError(`call ${call}`, "use a token that the node lists as rw");
 }
@@ -221,7 +221,7 @@ function visibleStatus(
   status: StatusResponse,
 ): MessageInitShape<typeof StatusResponseSchema> {
   const { node, leader, isLeader, goLeader, members, logFormat, logTime, problem } = status;
-  // Clients take a node without settings for one of 0.1.0.
+  // Clients of 0.11.0 take a node without settings for one of 0.1.0.
   const settings = { lease: status.settings?.lease };
   const kept = { node, leader, isLeader, goLeader, members, logFormat, logTime, problem };
   const workers = status.workers && visibleWorkers(scope, status.workers);

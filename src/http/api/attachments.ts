@@ -15,7 +15,6 @@ import { mayServe, type WorkerScope } from "../../workers/worker-scopes.ts";
 import type { RevocableCalls } from "../access/revocable-calls.ts";
 import type { Scope } from "../access/scope.ts";
 import type { CallContext } from "../connect/call-context.ts";
-import { refuseOlderGoClient } from "../../workers/older-clients.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 import { withHeartbeats } from "../feed/heartbeats.ts";
 
@@ -40,7 +39,6 @@ export function attachmentRoutes(
     serve(method.attach, async (request, call) => {
       const server = serverOf(parts);
       const scope = scopeOf(method.attach, request, call);
-      if (parts.workers !== null) refuseOlderGoClient(request, call.headers);
       await server.learnPrefixes(request, call);
       return parts.workers?.attach(request, scope) ?? server.attach(request);
     }),

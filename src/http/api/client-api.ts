@@ -55,7 +55,6 @@ import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { inboxRoutes } from "./inbox.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
-import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
 import type { CallContext } from "../connect/call-context.ts";
 import { Dismissal } from "../dismissal.ts";
 import { FeedCalls } from "../feed/feed-calls.ts";
@@ -80,7 +79,7 @@ import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
 const { status, get, keys, list, send, owner, sendToOwner, sendToOwnerOnce } = methods;
 
-/** The client API of a node. All listeners share one instance, so they also share the holds of their clients. */
+/** The client API of a node. All listeners share one instance. */
 export interface ClientApi {
   readonly services: readonly DescService[];
   /** Unary methods. */
@@ -138,7 +137,7 @@ export function createClientApi(
   settings?: ReportedSettings,
   tokens: ClientTokens | null = null,
 ): ClientApi {
-  const { holds, clientMemory: memory } = parts;
+  const { clientMemory: memory } = parts;
   const calls = callGates(limits.maxCalls);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
@@ -215,7 +214,6 @@ export function createClientApi(
       return {};
     }),
     ...streamCalls.routes,
-    keepHoldRoute(holds),
     ...parts.spillCalls.clientRoutes,
     serve(methods.spillClose, (request) => spillClose(node, request)),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
@@ -256,8 +254,6 @@ export function createClientApi(
     subscribe: (request, context) => feeds.subscribe(request, context),
     watchAttachment: (request, context) =>
       watchAttachment(parts, clock, request, context, revocable),
-    holdLock: (request, context) => holdLock(node, clock, holds, request, context),
-    holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),
     spillRead: (request, context) => spillRead(node, request, context),
     spillWrite: (requests, context) => spillWrite(node, parts.spill, requests, context),
   } satisfies Partial<ServiceImpl<typeof HedgerowService>>;

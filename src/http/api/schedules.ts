@@ -150,13 +150,13 @@ function endOf({ outcome, error }: FinishRunRequest): RunResult {
 export function scheduleToWire(
   schedule: ScheduleInfo,
 ): MessageInitShape<typeof ScheduleStatusSchema> {
-  const { next, pausedAt, lastSuccess, runs, legacyHolder, ...named } = schedule;
+  const { next, pausedAt, lastSuccess, runs, ...named } = schedule;
   const times = {
     next: timeToWire(next),
     pausedAt: timeToWire(pausedAt),
     lastSuccess: timeToWire(lastSuccess),
   };
-  return { ...named, ...times, runs: runs.map(runToWire), legacyHolder: legacyHolder ?? "" };
+  return { ...named, ...times, runs: runs.map(runToWire) };
 }
 
 export function runToWire(run: RunInfo): MessageInitShape<typeof RunStatusSchema> {

@@ -12,7 +12,6 @@ export function streamGates(maxStreams: number) {
   const gate = (purpose: string, fix = LIMIT_FIX) => new StreamGate(maxStreams, purpose, fix);
   const watches = gate("watches and mirrors", FEED_FIX);
   const messages = gate("messages");
-  const holds = gate("locks and permits");
   const spill = gate("spill stores");
   return {
     watchMembers: watches,
@@ -22,8 +21,6 @@ export function streamGates(maxStreams: number) {
     subscribe: gate("subscriptions", FEED_FIX),
     streamToLeader: messages,
     streamBroadcast: messages,
-    holdLock: holds,
-    holdSemaphore: holds,
     spillRead: spill,
     spillWrite: spill,
     watchAttachment: new StreamGate(MAX_ATTACHMENT_STREAMS, "attachments"),

@@ -30,7 +30,6 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.acquireSemaphore,
     methods.releaseSemaphore,
     methods.batchClaims,
-    methods.keepHold,
     methods.cancelWait,
     methods.acquireRun,
     RunService.method.awaitRuns,

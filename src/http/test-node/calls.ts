@@ -176,7 +176,6 @@ export class TestNodeCalls {
   get #attachServer(): AttachServer {
     const { attachServer } = this.parts;
     if (attachServer !== null && !attachServer.isUnused) return attachServer;
-    // Older releases gave this code for a node without options, which no service could attach to.
     const message =
       attachServer === null
         ? "no service can attach to this test node: start it with the option attach"

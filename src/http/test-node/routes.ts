@@ -47,7 +47,6 @@ export function testNodeRoutes(
   const revokeLeadership: Call = (_, signal) => calls.revokeLeadership(signal);
   const revokeKey: Call = (key, signal) => calls.revokeKey(key, signal);
   const ringAlarm: Call = (key, signal) => calls.ringAlarm(key, signal);
-  // A route of its own, since an older node would ignore the name, and fire another alarm.
   const ringNamedAlarm: Call = (key, signal, name = "") => calls.ringAlarm(key, signal, name);
   const runSchedule: Call = async (name, signal) => {
     const { time } = await calls.runSchedule(name, signal);

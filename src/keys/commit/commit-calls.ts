@@ -11,12 +11,12 @@ import { type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
 import { fromBatchError, toBatchError } from "../../rpc/errors.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import type { LogOptions } from "../options.ts";
-import { callOf, unconfirmedError, type Write } from "../write.ts";
+import { callOf, unconfirmedError } from "../write.ts";
 import { WriteOrder } from "../write-order.ts";
 import type { LogFormat } from "../log-format.ts";
 import type { Committer } from "./committer.ts";
 import type { LogClock } from "./log-clock.ts";
-import { commitAppend, isAppendable, sendAppend } from "./older-releases.ts";
+import { commitAppend } from "./go-append.ts";
 import { fromWire, type Outcome, type TimedWrite, toWire } from "./write-wire.ts";
 
 // Both ends of `Commit`, the call that carries writes to the leader.
@@ -52,18 +52,10 @@ export const REQUEST_LIMITS = { writes: 256, bytes: 1024 * 1024 } as const;
 
 /** The follower's end. */
 export class CommitClient {
-  /** Token of a leader that knows only `Append`; 0: none. */
-  #appendOnly = 0;
-
   constructor(
     private readonly access: Pick<LeaderAccess, "peers" | "runtime">,
     private readonly logClock: LogClock,
   ) {}
-
-  /** Whether the leader understands the write, as far as this node knows. */
-  understands({ token }: LeaderHint, write: Write): boolean {
-    return token !== this.#appendOnly || isAppendable(write);
-  }
 
   /** Sends writes in one request, and returns their outcomes. Never rejects. */
   async commit(
@@ -72,14 +64,11 @@ export class CommitClient {
     timeoutMs: number,
   ): Promise<Outcome[]> {
     try {
-      if (leader.token !== this.#appendOnly) return await this.#commit(leader, writes, timeoutMs);
+      return await this.#commit(leader, writes, timeoutMs);
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
-      if (!HedgerowError.is(error, "not_supported", "not_found")) return writes.map(() => error);
-      this.#appendOnly = leader.token;
+      return writes.map(() => error);
     }
-    const { peers } = this.access;
-    return Promise.all(writes.map(({ write }) => sendAppend(peers, leader, write, timeoutMs)));
   }
 
   async #commit(

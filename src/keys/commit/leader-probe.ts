@@ -83,10 +83,8 @@ export class LeaderProbe {
       const timeoutMs = PING_MS * SILENT_INTERVALS;
       await peers.unary(leader.address, LogService.method.commit, {}, { timeoutMs });
     } catch (thrown) {
-      const error = HedgerowError.from(thrown);
-      directory.learn(error.leader);
-      // A leader of an older release does not know the call, but it has responded.
-      if (!HedgerowError.is(error, "not_supported", "not_found")) return onLeaderUnreachable();
+      directory.learn(HedgerowError.from(thrown).leader);
+      return onLeaderUnreachable();
     }
     this.#hadPong = true;
     if (!this.isReachable(leader)) this.#unreachable = 0;

@@ -132,7 +132,6 @@ export class WriteSender {
   }
 
   #accepts(leader: LeaderHint, write: Write): boolean {
-    if (!this.#client.understands(leader, write)) return false;
     return this.#probe.isReachable(leader) || !isRepeatable(write);
   }
 

@@ -1,7 +1,7 @@
 import { type HeapEntry, MomentHeap } from "../../concurrency/moment-heap.ts";
 import { contendFrom, type Contending, decideTakeover } from "../../lease/lease-state.ts";
 import { holderOf } from "../../lease/lock-holder.ts";
-import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
+import { GO_DEFAULT_LEASE_MS } from "../../lease/go-timing.ts";
 import { leaseTiming } from "../../lease/timing.ts";
 import { isUsersRow } from "../../store/reserved-names.ts";
 import type { Fence, LockRow } from "../../store/ports.ts";
@@ -19,7 +19,7 @@ import type { Timeline } from "./timeline.ts";
  * The timing by which the leader takes over an expired lock. A takeover waits for the longer of two leases: the
  * holder's and the new owner's. The leader therefore uses the shortest possible lease, and only the holder's counts.
  */
-const TAKEOVER = leaseTiming(1_000, OLDER_RELEASE_LEASE_MS);
+const TAKEOVER = leaseTiming(1_000, GO_DEFAULT_LEASE_MS);
 /**
  * Maximum milliseconds between two reads of a lock. These reads find a release whose report never reached the leader.
  */

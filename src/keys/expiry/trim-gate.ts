@@ -4,17 +4,14 @@ import type { ExpiryTerm } from "./expiry-term.ts";
 /** Milliseconds between two warnings. */
 const WARN_EVERY_MS = 600_000;
 
-const MEMBER_PROBLEMS = {
-  older: "a member runs an older release, or did so within the last minute: update or stop it",
-  silent:
-    "a member has not confirmed the state prefixes: check that it reaches the leader and the store",
-} as const;
+const UNAWARE_WARNING =
+  "the history of states is not trimmed, since a member has not confirmed the state prefixes: check that it reaches the leader and the store";
 const OVERLAP_WARNING =
   "another cluster has an overlapping state prefix, so its handlers change these keys too: run `hedgerow states remove` in one of them, or delete a retired one's row with state-prefixes/ from the lock table";
 
 /**
  * Decides whether the leader may now trim actors' states, that is, delete their old versions. The leader must wait
- * while a member runs an older release, or has not confirmed which prefixes hold states. Such a member could list keys
+ * while a member has not confirmed which prefixes hold states. Such a member could list keys
  * from a snapshot whose versions are deleted, and miss keys without an error. The gate then logs a warning.
  */
 export class TrimGate {
@@ -34,10 +31,8 @@ export class TrimGate {
     ]);
     if (!statePrefixes.rowPrefixes.includes(rowPrefix)) return false;
     const unaware = statePrefixes.unawareMember;
-    if (unaware !== null) {
-      const message = `the history of states is not trimmed, since ${MEMBER_PROBLEMS[unaware.reason]}`;
-      this.#warn(message, { member: unaware.member });
-    } else if (overlap !== null) this.#warn(OVERLAP_WARNING, { ...overlap });
+    if (unaware !== null) this.#warn(UNAWARE_WARNING, { member: unaware });
+    else if (overlap !== null) this.#warn(OVERLAP_WARNING, { ...overlap });
     return unaware === null;
   }
 

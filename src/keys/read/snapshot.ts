@@ -25,8 +25,8 @@ import { checkPrefix, isHiddenFrom } from "./prefix-rules.ts";
 const MIN_QUERY_KEYS = 100;
 
 /**
- * Added to the position in the page token of a list that may have states. Older releases do not notice trimmed states.
- * They take this position for one beyond the table's end, and fail with `expired`. Timestamps reach it in the year 2112.
+ * Added to the position in the page token of a list that may have states. 0.11.0 reads and writes such
+ * tokens too. Timestamps reach this value in the year 2112.
  */
 const STATES_OFFSET = 2 ** 52;
 

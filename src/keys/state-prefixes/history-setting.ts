@@ -4,7 +4,7 @@ import { parseJsonObject } from "../../portable/faithful-json.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 
 // The times for which state prefixes keep their history are one setting: a JSON object of milliseconds by prefix. It is
-// separate from the prefixes' own setting, so releases before 0.9.0 neither read nor change it.
+// separate from the prefixes' own setting.
 
 const MAX_HISTORY_MS = 3_650 * 86_400_000;
 

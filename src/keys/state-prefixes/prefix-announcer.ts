@@ -1,11 +1,9 @@
 import { errorFields } from "../../errors.ts";
 import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
 import type { LeaderAccess } from "../../leader/call-leader.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { CallOptions, Timer } from "../../runtime/runtime.ts";
-import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 
 const { comparePrefixes } = LogService.method;
 
@@ -15,11 +13,6 @@ const COMPARE_TIMEOUT_MS = 2_000;
 const RETRY_MS = 5_000;
 /** Milliseconds for which a node that has changed the setting also notifies new members. Gossip brings them much sooner. */
 const ANNOUNCE_MS = 60_000;
-/**
- * Milliseconds without trimming after an older member's last response. If that member restarts, an export continues
- * there with its page token, and the member would not notice the missing versions.
- */
-const OLDER_MEMBER_GRACE_MS = MIN_KEEP_MS;
 
 export interface PrefixAnnouncerOptions extends LeaderAccess {
   /** Addresses of all members. */
@@ -39,12 +32,6 @@ interface Comparison {
   phase: "open" | "agreed" | "failed";
 }
 
-/** A member that prevents trimming. */
-export interface UnawareMember {
-  readonly member: Address;
-  readonly reason: "older" | "silent";
-}
-
 /**
  * Keeps all members' copies of the setting current, without periodic queries. Two nodes compare their texts, and read
  * the store if these differ. The leader and a node that has changed the setting compare with all members, and every
@@ -59,7 +46,6 @@ export class PrefixAnnouncer {
   ];
   readonly #comparisons = new Map<Address, Comparison>();
   #announcesUntil = -Infinity;
-  #lastOlder: { readonly member: Address; readonly at: number } | null = null;
   #retry: Timer | null = null;
 
   constructor(
@@ -71,12 +57,8 @@ export class PrefixAnnouncer {
   }
 
   /** On the leader: a member that may serve reads without knowing of the trimming; null if there is none. */
-  get unawareMember(): UnawareMember | null {
-    const older = this.#lastOlder;
-    if (older !== null && this.options.runtime.clock.now() - older.at < OLDER_MEMBER_GRACE_MS)
-      return { member: older.member, reason: "older" };
-    const member = this.#others().find((other) => this.#phaseOf(other) !== "agreed");
-    return member === undefined ? null : { member, reason: "silent" };
+  get unawareMember(): Address | null {
+    return this.#others().find((other) => this.#phaseOf(other) !== "agreed") ?? null;
   }
 
   memberJoined(address: Address): void {
@@ -130,7 +112,6 @@ export class PrefixAnnouncer {
       }
       await this.#refresh();
     } catch (error) {
-      if (isUnknownMethod(error)) this.#lastOlder = { member, at: runtime.clock.now() };
       // The leader warns if this member delays the trimming.
       logger.debug("cannot compare the state prefixes", { member, ...errorFields(error) });
     }

@@ -1,6 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
 import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { PrefixAnnouncerOptions } from "./prefix-announcer.ts";
@@ -61,7 +60,6 @@ export class PrefixDeclarers {
       ];
     } catch (cause) {
       signal?.throwIfAborted();
-      if (isUnknownMethod(cause)) return []; // an older release has no state prefixes
       const problem = `cannot ask ${member} whether it declares the state prefix`;
       const fix = "try again when that node responds or has left the cluster";
       throw new HedgerowError("unavailable", `${problem}: ${fix}`, { cause });

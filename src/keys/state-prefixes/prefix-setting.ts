@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import { exceeds, MAX_NAME_BYTES } from "../../limits.ts";
 
-// A cluster's state prefixes are one setting: a sorted array in JSON. Older releases neither read nor change it.
+// A cluster's state prefixes are one setting: a sorted array in JSON.
 
 export function prefixSettingName(lockName: string): string {
   return `state-prefixes/${lockName}`;

@@ -19,8 +19,6 @@ const TIMEOUT_MS = 12_000;
 const PAUSE_MS = 2_000;
 /** Minimum milliseconds between requests. Commits in between are reported together. */
 const GAP_MS = 1;
-/** Milliseconds between scans under a leader of a release that reports no prefixes. */
-const OLD_LEADER_SCAN_MS = 1_000;
 /**
  * Number of written keys after which all prefixes are read, about one page of `changes`. A read skips the other keys'
  * rows since the previous read, so a change of a quiet prefix would otherwise wait for a long scan.
@@ -41,9 +39,6 @@ const POLL_ENDED = "the poll has ended";
 
 /** The kind of a request: for the listed names that were written, or for all written keys. */
 type RequestKind = "listed-names" | "all-keys";
-
-/** The commits that the leader's responses leave out. The node scans for them. */
-type Unreported = "none" | "prefixes" | "any";
 
 /**
  * Notifies this node's watch targets when they were written. One request to the leader covers all targets, and the
@@ -70,7 +65,8 @@ export class CommitNoticeClient {
   #hasFilter = false;
   /** Time at which the newest target was added. */
   #addedAt = Number.NEGATIVE_INFINITY;
-  #unreported: Unreported = "none";
+  /** Whether the leader's responses leave out some commits. The node then scans for them. */
+  #missesCommits = false;
   readonly #access: LeaderAccess;
   readonly #scanner: ChangeScanner;
 
@@ -147,7 +143,7 @@ export class CommitNoticeClient {
     }
     this.#silence?.cancel();
     this.#isBroken = false;
-    this.#unreported = "none";
+    this.#missesCommits = false;
     this.#running = false;
   }
 
@@ -199,15 +195,15 @@ export class CommitNoticeClient {
 
   #signalListedNames(response: AwaitCommitsResponse): void {
     this.targets.markChanged(response, "write");
-    this.#unreported = response.knowsPrefixes ? "none" : "prefixes";
+    this.#missesCommits = false;
   }
 
   #signalAllKeys({ keys, anyKey, reportsAllKeys, token }: AwaitCommitsResponse): void {
     this.targets.markWritten(keys);
-    // A first scan looks back only a little, and a leader of an older release never sets `anyKey`.
-    const startsScans = !reportsAllKeys && this.#unreported !== "any";
+    // A first scan looks back only a little.
+    const startsScans = !reportsAllKeys && !this.#missesCommits;
     if (anyKey || startsScans || token !== this.#seen.token) this.targets.pollAll();
-    this.#unreported = reportsAllKeys ? "none" : "any";
+    this.#missesCommits = !reportsAllKeys;
   }
 
   /** Lets all prefixes catch up after every CATCH_UP_KEYS written keys. The count restarts under a new leader. */
@@ -237,8 +233,7 @@ export class CommitNoticeClient {
   }
 
   #scanIntervalMs(): number | null {
-    if (this.#isBroken || this.#unreported === "any") return SCAN_INTERVAL_MS;
-    return this.#unreported === "prefixes" && this.targets.hasPrefixes ? OLD_LEADER_SCAN_MS : null;
+    return this.#isBroken || this.#missesCommits ? SCAN_INTERVAL_MS : null;
   }
 
   /** A prefix of all watched keys and prefixes. */

@@ -10,7 +10,7 @@ import { isUsableFilter } from "./name-filter.ts";
 import { MAX_NAMES, RecentCommits } from "./recent-commits.ts";
 import { READ_LIMITS } from "./watch-target.ts";
 
-/** Maximum milliseconds for which a request waits for a commit. Nodes of older releases wait that long. */
+/** Maximum milliseconds for which a request waits for a commit. */
 const MAX_WAIT_MS = 10_000;
 /** Milliseconds that the first scan looks back. They cover the time until a cut-off member is suspected. */
 const LOOK_BACK_MS = 10_000;
@@ -83,7 +83,7 @@ export class CommitNoticeServer {
       anyKey,
       token: BigInt(token),
       since: BigInt(since),
-      knowsPrefixes: true,
+      knowsPrefixes: true, // 0.11.0 scans without it
       reportsAllKeys: allKeys && (scansForNode || !this.#needsScans()),
     };
   }

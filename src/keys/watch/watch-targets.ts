@@ -71,10 +71,6 @@ export class WatchTargets {
     return this.#length;
   }
 
-  get hasPrefixes(): boolean {
-    return this.#prefixes.size > 0;
-  }
-
   names(): { readonly keys: string[]; readonly prefixes: string[] } {
     return { keys: [...this.#keys.keys()], prefixes: [...this.#prefixes.keys()] };
   }

@@ -23,7 +23,6 @@ export function compareHandlers(processes: readonly ProcessHandlers[]): HandlerC
     { ...onKey, lacking: onKey.lacking.filter(({ forwardsKeys }) => !forwardsKeys) },
     compareKind("leadership", "onSend", withRole("leadership")),
     compareKind("broadcasts", "onBroadcast", withRole("broadcasts")),
-    // Older releases do not report their handlers of streams, and so lack these two roles.
     compareKind("leadership", "onStream", withRole("streams")),
     compareKind("broadcasts", "onStreamBroadcast", withRole("streamBroadcasts")),
   ].filter(({ having, lacking }) => having.length > 0 && lacking.length > 0);

@@ -21,7 +21,7 @@ import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { spanner } from "../../store/spanner/adapter.ts";
-import { PASSIVE_HANDLERS, passiveError } from "../passive.ts";
+import { passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
 import { type OptionValues, SETTINGS, sharedSettings } from "./settings.ts";
 import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill-capacity.ts";
@@ -627,7 +627,7 @@ function passiveOptions(given: HedgerowOptions) {
   const name = idle.find((handler) => given[handler] !== undefined);
   if (name !== undefined) throw passiveError(name);
   if (given.state === "participant") throw passiveError("state");
-  return { ...PASSIVE_HANDLERS, state: "viewer" as const };
+  return { state: "viewer" as const };
 }
 
 /** The prefixes of `statePrefixes`, `keyStates` and `actors`. Throws `invalid_argument`, also if the node cannot keep states. */

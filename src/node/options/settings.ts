@@ -48,7 +48,7 @@ export const SETTINGS = {
       option: "lockName",
       isShared: true,
       fallback: "hedgerow",
-      verbatim: true, // a cluster of an older release may have white space in its name: the node checks the store
+      verbatim: true, // stored data of 0.1.0 may have white space in the name: the node checks the store
       help: "name of the cluster, and of the lock that its leader holds; nodes with the same database and name form one cluster",
     },
     logTable: {
@@ -140,14 +140,14 @@ export const SETTINGS = {
     name: {
       ...kinds.optionalName,
       option: "name",
-      verbatim: "quotes", // as in the older release 0.1.0 (3ca1cb9)
+      verbatim: "quotes",
       help: "unique name of this node; default: its peer address",
     },
     label: {
       ...kinds.optionalName,
       value: "LABEL",
       option: "label",
-      verbatim: "quotes", // as in the older release 0.1.0 (3ca1cb9)
+      verbatim: "quotes",
       help: "a label that keeps clusters apart: a node accepts only peers with the same label; default: made of --lock-table and --lock-name",
     },
     tls: {

@@ -9,14 +9,13 @@ import type { Call } from "../call.ts";
 import type { ClusterId } from "../cluster-id.ts";
 import type { BodySink } from "../http1.ts";
 import type { IdleConnections } from "../idle-connections.ts";
-import { isUnknownRoute } from "../older-releases/link-fallback.ts";
 import type { RequestSender } from "../peer-session.ts";
 import { type PeerResponse, replyError } from "../reply-error.ts";
 import { OutgoingCalls } from "./calls.ts";
 import type { StreamLimits } from "./limits.ts";
 import { linkClosedError } from "./link-reader.ts";
 import { Link } from "./link.ts";
-import { CARRY_PATH, LINK_PATH, STREAM_TYPE } from "./server.ts";
+import { LINK_PATH, STREAM_TYPE } from "./server.ts";
 
 /** Milliseconds for sending the reason, after a link was closed. */
 const CLOSE_GRACE_MS = 200;
@@ -39,8 +38,6 @@ export interface LinkContext {
 export interface LinkOwner {
   /** Reroutes a call that this link has not sent. */
   send(call: Call): void;
-  /** Called if the node runs an older release without the method Link. The link's calls then go to `send`. */
-  onLinkUnknown(): void;
 }
 
 /**
@@ -49,8 +46,7 @@ export interface LinkOwner {
  */
 export class ClientLink {
   readonly link: Link;
-  /** null for a link of Carry, the method for the streams of older releases. */
-  readonly calls: OutgoingCalls | null;
+  readonly calls: OutgoingCalls;
   /** Resolves at the end of the request. */
   readonly ended: Promise<void>;
   readonly #abort = new AbortController();
@@ -61,12 +57,11 @@ export class ClientLink {
   /** A response that does not accept the link. */
   #refusal: PeerResponse | null = null;
 
-  /** Without `owner`, the link uses the method Carry of older releases. */
   constructor(
     private readonly address: Address,
     session: RequestSender,
     private readonly context: LinkContext,
-    private readonly owner: LinkOwner | null,
+    owner: LinkOwner,
   ) {
     const { clock, streamLimits: limits, traffic, maxCallBytes, deadlines, idleLinks } = context;
     const closeIdle = () => this.link.retire();
@@ -85,10 +80,14 @@ export class ClientLink {
         else this.#closeTimer = clock.schedule(CLOSE_GRACE_MS, abort);
       },
     });
-    const redirect = (call: Call) => owner?.send(call);
-    this.calls =
-      owner &&
-      new OutgoingCalls(this.link, { peer: address, clock, maxCallBytes, deadlines, redirect });
+    const redirect = (call: Call) => owner.send(call);
+    this.calls = new OutgoingCalls(this.link, {
+      peer: address,
+      clock,
+      maxCallBytes,
+      deadlines,
+      redirect,
+    });
     this.ended = this.#run(session);
   }
 
@@ -98,7 +97,7 @@ export class ClientLink {
       this.link.cut(unsentError);
       return;
     }
-    for (const call of this.calls?.takeWaiting() ?? []) call.fail(unsentError);
+    for (const call of this.calls.takeWaiting()) call.fail(unsentError);
     this.link.failStreams(error);
     this.link.retire();
     this.link.onEnded();
@@ -107,17 +106,14 @@ export class ClientLink {
   async #run(session: RequestSender): Promise<void> {
     const { link, address } = this;
     try {
-      await session.send(this.calls === null ? CARRY_PATH : LINK_PATH, {
+      await session.send(LINK_PATH, {
         headers: {
           ...this.context.cluster.headers,
           "content-type": STREAM_TYPE,
           "connect-protocol-version": "1",
         },
         signal: this.#abort.signal,
-        body:
-          this.calls === null
-            ? { next: this.#nextOfCarry }
-            : { ready: this.#accepted.promise, next: link.next.bind(link) },
+        body: { ready: this.#accepted.promise, next: link.next.bind(link) },
         onResponse: (status, headers) => this.#onHead(status, headers),
       });
       this.#end(linkClosedError(address));
@@ -129,12 +125,6 @@ export class ClientLink {
     }
   }
 
-  /** An older release responds to Carry only with its first frames, so the link sends at once. */
-  readonly #nextOfCarry = () => {
-    this.#hasSent = true;
-    return this.link.next();
-  };
-
   #onHead(status: number, headers: Headers): BodySink {
     const response = { from: this.address, status, headers, body: new Uint8Array() };
     if (status !== 200) {
@@ -144,7 +134,7 @@ export class ClientLink {
         return true;
       };
     }
-    const verified = this.calls && this.context.cluster.verify(headers);
+    const verified = this.context.cluster.verify(headers);
     if (verified === null) this.#accept(response);
     else void verified.then(() => this.#accept(response));
     return this.link.receive.bind(this.link);
@@ -158,19 +148,14 @@ export class ClientLink {
     }
     if (this.link.ended) return;
     this.#hasSent = true;
-    this.calls?.start();
+    this.calls.start();
     this.#accepted.resolve();
   }
 
   /** Cuts the link, with the reason of the response if that has one. */
   #end(fallback: HedgerowError): void {
-    const { owner } = this;
     const refusal = this.#refusal;
     const error = (refusal && replyError(this.context.cluster, STREAM_TYPE, refusal)) ?? fallback;
-    if (owner !== null && refusal !== null && isUnknownRoute(refusal, error)) {
-      owner.onLinkUnknown();
-      for (const call of this.calls?.takeWaiting() ?? []) owner.send(call);
-    }
     const isUnsent = !this.#hasSent && error.code === "outcome_unknown";
     const { message, cause } = error;
     this.link.cut(isUnsent ? new HedgerowError("unavailable", message, { cause }) : error);

@@ -10,9 +10,8 @@ import { ENVELOPE_BYTES } from "./limits.ts";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { HedgerowError } from "../../errors.ts";
 
-// Encodes and decodes LinkRequest and LinkResponse of peer.proto by hand. Both have the same form. The messages of
-// Carry, which older releases use, have it too, but without calls. A short message is copied once, into its envelope. A
-// long message is not copied. frames.test.ts compares the result with protobuf's own codec.
+// Encodes and decodes LinkRequest and LinkResponse of peer.proto by hand. Both have the same form. A short message is copied
+// once, into its envelope. A long message is not copied. frames.test.ts compares the result with protobuf's own codec.
 
 // Tags of protobuf: a field's number and its wire type, 2 for bytes and 0 for a number.
 const FRAMES = (1 << 3) | 2;

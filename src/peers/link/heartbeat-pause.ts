@@ -16,7 +16,7 @@ export interface HeartbeatPause {
   receive(pauseMs: number): void;
 }
 
-/** The side that opens streams. It pauses only after the other side has agreed, which older releases never do. */
+/** The side that opens streams. It pauses only after the other side has agreed. */
 export class CallerPause implements HeartbeatPause {
   #requestedMs = 0;
 

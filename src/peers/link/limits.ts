@@ -67,7 +67,7 @@ export const MAX_PAUSE_MS = 30_000;
 export const FIRST_HEARTBEAT_MS = 50;
 /** Milliseconds without a byte from the other node after which an abandoned call retires its connection. */
 export const SILENCE_MS = 100;
-/** Heartbeat intervals without a stream after which the client closes a link of Carry, which older releases use. */
+/** Heartbeat intervals without a stream after which the client closes a link that has only streams. */
 export const IDLE_HEARTBEATS = 20;
 /** Milliseconds after which a client closes an idle connection. Servers wait twice as long. */
 export const IDLE_MS = 60_000;

@@ -68,7 +68,7 @@ interface LinkOptions extends LinkStreamsOptions {
  * processes, and a simulated network in the simulation.
  *
  * `LinkStreams` has the streams, and `LinkCalls` the calls. Both write to one `FrameWriter`, and wait while it is full.
- * A link without `LinkCalls` belongs to the method Carry of older releases, and its heartbeats never stop.
+ * A link without `LinkCalls` has only streams, as within a process, and its heartbeats never stop.
  * A `HeartbeatPause` agrees with the other side on pauses between heartbeats, if all streams allow them.
  */
 export class Link implements StreamsHost, PauseHost, LinkSink {

@@ -13,7 +13,7 @@ import {
 } from "./stream.ts";
 
 /** First byte of a message between routers. */
-export const KIND = { data: 0, fields: 1, lastFields: 2, lastData: 3, reset: 4 };
+const KIND = { data: 0, fields: 1, lastFields: 2, lastData: 3, reset: 4 };
 /** Maximum milliseconds that a reset waits behind data that the application does not read. */
 const RESET_TIMEOUT_MS = 1_000;
 
@@ -31,22 +31,22 @@ interface PeerStreamOptions {
 export class PeerStream implements Stream, PipeSink {
   sink: StreamSink = NO_STREAM_SINK;
   isClosed: boolean;
-  protected hasSentLast = false;
-  protected hasReceivedLast = false;
+  #hasSentLast = false;
+  #hasReceivedLast = false;
   #resetTimer: Timer | null = null;
 
-  constructor(protected readonly options: PeerStreamOptions) {
+  constructor(private readonly options: PeerStreamOptions) {
     options.pipe.sink = this;
     this.isClosed = options.pipe.isClosed;
   }
 
   send({ content, isLast }: Part): boolean {
-    if (this.isClosed || this.hasSentLast) return true;
-    this.hasSentLast = isLast;
+    if (this.isClosed || this.#hasSentLast) return true;
+    this.#hasSentLast = isLast;
     const mayContinue =
       content instanceof Uint8Array
-        ? this.write(isLast ? KIND.lastData : KIND.data, content)
-        : this.write(
+        ? this.#write(isLast ? KIND.lastData : KIND.data, content)
+        : this.#write(
             isLast ? KIND.lastFields : KIND.fields,
             Buffer.from(encodeFields(content), "latin1"),
           );
@@ -65,14 +65,14 @@ export class PeerStream implements Stream, PipeSink {
   reset(code: number): void {
     if (this.isClosed) return;
     const { pipe, clock, isOwner } = this.options;
-    this.write(KIND.reset, words(code));
+    this.#write(KIND.reset, words(code));
     if (isOwner) {
       pipe.resume(); // the other router ends the pipe
       return;
     }
     pipe.end();
     this.#resetTimer = clock.schedule(RESET_TIMEOUT_MS, () => pipe.abort());
-    this.close(code);
+    this.#close(code);
   }
 
   /** Notifies the client's router that the key has moved. */
@@ -87,11 +87,11 @@ export class PeerStream implements Stream, PipeSink {
     const payload = message.subarray(1);
     if (kind === KIND.reset) {
       this.options.pipe.end();
-      this.close(payload.readUInt32BE(0));
+      this.#close(payload.readUInt32BE(0));
     } else {
       const isData = kind === KIND.data || kind === KIND.lastData;
       const isLast = kind === KIND.lastData || kind === KIND.lastFields;
-      this.receive({ content: isData ? payload : new HpackDecoder().decode(payload), isLast });
+      this.#receive({ content: isData ? payload : new HpackDecoder().decode(payload), isLast });
       this.#endIfComplete();
     }
   }
@@ -102,31 +102,32 @@ export class PeerStream implements Stream, PipeSink {
 
   closed(): void {
     this.#resetTimer?.cancel();
-    if (this.hasSentLast && this.hasReceivedLast) this.close(null);
-    else if (this.options.isOwner) this.close(CODE.cancel);
-    else this.close(this.options.pipe.failure?.code === "moved" ? "moved" : "ownerLost");
+    if (this.#hasSentLast && this.#hasReceivedLast) this.#close(null);
+    else if (this.options.isOwner) this.#close(CODE.cancel);
+    else this.#close(this.options.pipe.failure?.code === "moved" ? "moved" : "ownerLost");
   }
 
-  protected write(kind: number, payload: Uint8Array): boolean {
+  #write(kind: number, payload: Uint8Array): boolean {
     const message = new Uint8Array(1 + payload.length); // a view of the pool of small buffers would keep all of it
     message[0] = kind;
     message.set(payload, 1);
     return this.options.pipe.write(message);
   }
 
-  protected receive(part: Part): void {
+  #receive(part: Part): void {
     if (this.isClosed) return;
-    this.hasReceivedLast = part.isLast;
+    this.#hasReceivedLast = part.isLast;
     this.sink.receive(part);
   }
 
-  protected close(reason: CloseReason): void {
+  #close(reason: CloseReason): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.sink.closed(reason);
   }
 
   #endIfComplete(): void {
-    if (!this.options.isOwner && this.hasSentLast && this.hasReceivedLast) this.options.pipe.end();
+    if (!this.options.isOwner && this.#hasSentLast && this.#hasReceivedLast)
+      this.options.pipe.end();
   }
 }

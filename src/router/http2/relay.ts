@@ -1,4 +1,3 @@
-import { HedgerowError } from "../../errors.ts";
 import type { Peers, Received, PeerStreamInput, ServedStream } from "../../rpc/port.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
@@ -6,20 +5,13 @@ import type { Application } from "../application.ts";
 import { BufferAccount, type BufferBudget } from "../buffer-budget.ts";
 import { Destinations } from "../destinations.ts";
 import type { OwnerSearch } from "../owner-search.ts";
-import {
-  HTTP2_ROUTE,
-  OLDER_HTTP2_ROUTE,
-  PeerPipe,
-  type RouteKind,
-  type RouteOpeningInit,
-} from "../peer-pipe.ts";
+import { HTTP2_ROUTE, PeerPipe, type RouteOpeningInit } from "../peer-pipe.ts";
 import type { Pipe } from "../pipe.ts";
 import type { RequestKeys } from "../request-keys.ts";
 import type { RefusedRequest, Stoppable } from "../rules.ts";
 import { Http2Application } from "./application.ts";
 import { Http2Call, type Http2CallOptions } from "./call.ts";
 import { Http2Connection } from "./connection.ts";
-import { OlderPeerStream } from "./older-peer-stream.ts";
 import { PeerStream } from "./peer-stream.ts";
 import type { Stream } from "./stream.ts";
 
@@ -38,9 +30,8 @@ interface Http2RelayOptions {
 
 /** A stream that another node's router has opened. */
 interface ForwardedCall {
-  readonly kind: RouteKind;
   readonly key: string;
-  /** Id of the client's connection. Empty from older releases, whose clients count as one. */
+  /** Id of the client's connection. */
   readonly client: string;
   readonly input: Received;
   readonly stream: ServedStream;
@@ -93,7 +84,7 @@ export class Http2Relay {
   }
 
   /** Handles a call from another node's router. */
-  async serve({ kind, key, client: id, input, stream }: ForwardedCall): Promise<PeerStreamInput> {
+  async serve({ key, client: id, input, stream }: ForwardedCall): Promise<PeerStreamInput> {
     const client = this.#remoteClient(id);
     client.calls++;
     const endCall = () => {
@@ -107,7 +98,7 @@ export class Http2Relay {
     const pipe = PeerPipe.accept(input, stream);
     pipe.meter.charge(client.account);
     this.#startCall({
-      client: this.#peerStream(kind, pipe, true),
+      client: this.#peerStream(pipe, true),
       address: null,
       account: client.account,
       keys: this.options.keys.fixed(key),
@@ -168,21 +159,13 @@ export class Http2Relay {
     account: BufferAccount,
     operation: Operation,
   ): Promise<Stream> {
-    const open = async (kind: RouteKind) => {
-      const pipe = await PeerPipe.open(this.options.peers, { address, kind, opening }, operation);
-      pipe.meter.charge(account);
-      return this.#peerStream(kind, pipe, false);
-    };
-    try {
-      return await open(HTTP2_ROUTE);
-    } catch (error) {
-      if (!HedgerowError.is(error, "not_supported")) throw error;
-      return open(OLDER_HTTP2_ROUTE);
-    }
+    const request = { address, kind: HTTP2_ROUTE, opening };
+    const pipe = await PeerPipe.open(this.options.peers, request, operation);
+    pipe.meter.charge(account);
+    return this.#peerStream(pipe, false);
   }
 
-  #peerStream(kind: RouteKind, pipe: PeerPipe, isOwner: boolean): PeerStream {
-    const options = { pipe, isOwner, clock: this.options.runtime.clock };
-    return kind === HTTP2_ROUTE ? new PeerStream(options) : new OlderPeerStream(options);
+  #peerStream(pipe: PeerPipe, isOwner: boolean): PeerStream {
+    return new PeerStream({ pipe, isOwner, clock: this.options.runtime.clock });
   }
 }

@@ -1,5 +1,5 @@
 import { errorFields } from "../../errors.ts";
-import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
+import { GO_DEFAULT_LEASE_MS } from "../../lease/go-timing.ts";
 import { lockRowName } from "../../lease/row-name.ts";
 import { leaseTiming } from "../../lease/timing.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -30,7 +30,7 @@ export class OtherClusters {
   constructor(private readonly context: SemaphoreContext) {}
 
   /**
-   * Whether another cluster holds the permit. The older release 0.1.0 (3ca1cb9) writes permits without a cluster, and
+   * Whether another cluster holds the permit. Permits of Go's hedge and stored data of 0.1.0 name no cluster, and
    * all clusters revoke those.
    */
   hold({ cluster }: Permit): boolean {
@@ -70,7 +70,7 @@ export class OtherClusters {
     const sentAt = runtime.clock.now();
     const row = await locks.read(lockRowName(cluster), { timeoutMs: READ_TIMEOUT_MS });
     const state = this.#record(cluster, row);
-    const leaseMs = row?.leaseMs ?? OLDER_RELEASE_LEASE_MS;
+    const leaseMs = row?.leaseMs ?? GO_DEFAULT_LEASE_MS;
     // The last leader may have led for one lease after its last heartbeat, and renewed permits until then.
     const endsAfterMs = leaseTiming(leaseMs).takeoverAgeMs + permitTiming(leaseMs).revokeAfterMs;
     state.hasEnded = sentAt - state.since >= endsAfterMs;

@@ -1,6 +1,5 @@
 import { messageOf } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { CALLS, isConnectionRefused, MOVE_WAIT_MS, type SpillPeers } from "./wire.ts";
@@ -93,9 +92,7 @@ export class Departure {
     } catch (error) {
       if (signal.aborted) return "moving";
       if (isConnectionRefused(error)) return "done"; // its stores have ended with it
-      return isUnknownMethod(error)
-        ? { why: "that node is older than 0.8.0, and cannot move them", patienceMs: 0 }
-        : { why: `that node does not respond: ${messageOf(error)}`, patienceMs: SILENT_MS };
+      return { why: `that node does not respond: ${messageOf(error)}`, patienceMs: SILENT_MS };
     }
   }
 }

@@ -77,7 +77,7 @@ export async function incarnationAt(
   const options = { timeoutMs: INCARNATION_TIMEOUT_MS };
   try {
     const { incarnation } = await peers.unary(address, CALLS.room, { asker: self }, options);
-    return incarnation === 0n ? null : incarnation; // an older release may not set this field
+    return incarnation;
   } catch (error) {
     const fields = { address, error: messageOf(error) };
     logger.debug("cannot find out which process is at the address", fields);

@@ -12,7 +12,6 @@ import { checkCallers, currentCallers } from "../../owners/callers.ts";
 import type { Owners } from "../../owners/owners.ts";
 import { checkAlarmName } from "../../portable/alarm-policies.ts";
 import { erasedActorOf } from "../../portable/erased-actor.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
@@ -66,8 +65,8 @@ export interface StoredActor {
  * An operator's calls on one actor, at any node. They go to the key's owner, where `OwnedActors` runs them. While the key
  * has no owner, this node writes by itself.
  *
- * All throw `invalid_argument` for a key that is no actor. Those that write throw `not_supported` if the owner has
- * an older release, or if this node knows no owners, and the errors of `OwnedActors`.
+ * All throw `invalid_argument` for a key that is no actor. Those that write throw `not_supported` if this node
+ * knows no owners, and the errors of `OwnedActors`.
  */
 export class ActorAdmin {
   /** Handlers for requests from other nodes. */
@@ -115,8 +114,8 @@ export class ActorAdmin {
   }
 
   /**
-   * Asks the key's owner for the names of the declared alarms. Resolves to null if the owner fails or has an older
-   * release, since an operator must be able to see an actor while its owner is down.
+   * Asks the key's owner for the names of the declared alarms. Resolves to null if the owner fails,
+   * since an operator must be able to see an actor while its owner is down.
    */
   async #askDeclared(owner: string, key: string, operation: Operation): Promise<string[] | null> {
     const timeoutMs = Math.min(DECLARED_TIMEOUT_MS, operation.remainingMs() / 2);
@@ -255,16 +254,10 @@ export class ActorAdmin {
       if (owner === null) return await withoutOwner(new OwnerlessWriter(log, key, operation));
       const marginMs = replyMarginMs(operation.remainingMs());
       const call = { ...operation.limits(), what: operation.what, marginMs };
-      try {
-        // If this node is the owner, the call runs locally, where it may wait for a commit beyond its timeout.
-        // `operation.race` ends the wait in that case too.
-        const response = operation.race(
-          callNode(this.options, owner.address, method, request, call),
-        );
-        return (await response) as MessageInitShape<O>;
-      } catch (error) {
-        throw isUnknownMethod(error) ? olderOwnerError(key, owner.address, error) : error;
-      }
+      // If this node is the owner, the call runs locally, where it may wait for a commit beyond its timeout.
+      // `operation.race` ends the wait in that case too.
+      const response = operation.race(callNode(this.options, owner.address, method, request, call));
+      return (await response) as MessageInitShape<O>;
     });
   }
 
@@ -293,9 +286,4 @@ async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promis
     total.alarms += alarms;
     total.ids += ids;
   }
-}
-
-function olderOwnerError(key: string, owner: string, cause: unknown): HedgerowError {
-  const problem = `${owner} owns ${JSON.stringify(key)}, is older than 0.9.0, and has changed nothing`;
-  return new HedgerowError("not_supported", `${problem}: update that node`, { cause });
 }

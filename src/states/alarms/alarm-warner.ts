@@ -1,34 +1,19 @@
 import { errorFields } from "../../errors.ts";
 import type { LogFields, Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import type { Participant } from "../../owners/participants.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { LATE_CAUSES, type LateCause } from "./late-causes.ts";
 
 /** The leader's warnings about alarms, for all prefixes together. */
 export class AlarmWarner {
   readonly #limited: RateLimitedWarner;
-  /** The owners of keys that a warning has already named as too old for alarms, each as "ADDRESS INCARNATION". */
-  readonly #olderOwners = new Set<string>();
 
-  constructor(
-    clock: Clock,
-    private readonly logger: Logger,
-  ) {
+  constructor(clock: Clock, logger: Logger) {
     this.#limited = new RateLimitedWarner(clock, logger);
   }
 
   warnOfLateAlarms(cause: LateCause, fields: LogFields): void {
     this.#limited.warn(cause, `alarms are late, since ${LATE_CAUSES[cause]}`, fields);
-  }
-
-  /** Warns that a node which owns keys is too old to fire alarms. Warns once for each start of that node. */
-  warnOfOlderOwner({ address, incarnation }: Participant): void {
-    const process = `${address} ${incarnation}`;
-    if (this.#olderOwners.has(process)) return;
-    this.#olderOwners.add(process);
-    const message = "an owner of keys has a release before 0.6.0, so its alarms wait: update it";
-    this.logger.warn(message, { owner: address });
   }
 
   warnOfForgottenAlarms(prefix: string): void {

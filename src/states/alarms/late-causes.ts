@@ -9,9 +9,6 @@ export const LATE_CAUSES = {
     "no node owns their keys: start a service with these actors, or see `hedgerow doctor`",
   "no-handler":
     "their owner has no handler for them: start its service with the prefix's actor or onAlarm, in the states' version",
-  "older-owner": "their owner has a release before 0.6.0: update that node",
-  "owner-without-names":
-    "they have names, and their owner has a release before 0.8.0: update that node",
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",
   busy: "their owner runs its maximum of alarm handlers: make them faster or add nodes, and raise a lowered limit only if your database has the connections",

@@ -1,12 +1,10 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
-import { sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { Drainer, type DrainerOptions } from "./drainer.ts";
 import { feedKeys } from "./key-feed.ts";
 import type { KeyRunner } from "./key-runner.ts";
-import { HOLD_MS, type KeyRequest, type NamedKeys } from "./named-keys.ts";
+import { type KeyRequest, type NamedKeys } from "./named-keys.ts";
 
 /**
  * Milliseconds without a response of the drainer after which an owner finds its keys by itself. A dead drainer is
@@ -57,11 +55,7 @@ export class DrainerLink {
       this.#onReached();
       return keys;
     } catch (error) {
-      if (isUnknownMethod(error)) {
-        // A drainer of 0.10.0 sends each call to its owner.
-        this.#onReached();
-        await sleep(clock, HOLD_MS, signal);
-      } else if (!signal.aborted && clock.now() - this.#reachedAt >= CUT_OFF_MS)
+      if (!signal.aborted && clock.now() - this.#reachedAt >= CUT_OFF_MS)
         this.#stopOwn ??= this.#drainOwnKeys(HedgerowError.from(error));
       throw error;
     }

@@ -8,8 +8,6 @@ import type { KeyRequest, NamedKeys } from "./named-keys.ts";
 import { PrefixSweeper } from "./prefix-sweeper.ts";
 import { KeySubscription } from "./key-subscription.ts";
 
-/** The name under which the stand-in takes the keys of all owners that take none themselves. */
-export const STAND_IN = "";
 /** Maximum keys of one poll. */
 const POLLED_KEYS = 10_000;
 /** Maximum polled keys of a prefix that wait for their owners' next requests. Each owner has an equal share. */
@@ -71,21 +69,10 @@ export class Drainer {
     return taken;
   }
 
-  /** Whether the key is an actor whose owner takes no keys from this drainer, as one of 0.10.0 does. */
-  needsStandIn(key: string): boolean {
-    if (this.options.prefixes.prefixOf(key) === null) return false;
-    const owner = this.options.ownerOf(key);
-    return owner !== undefined && !this.#subscriptions.has(owner);
-  }
-
   /** Call it every second. Keys that were named to a former or silent owner are lost, so a sweep names them again. */
   checkOwners(addresses: readonly string[]): void {
-    for (const [owner, { isSilent }] of this.#subscriptions) {
-      if (!isSilent || owner === STAND_IN) continue;
-      this.#subscriptions.delete(owner);
-      const standIn = this.#subscriptions.get(STAND_IN);
-      if (standIn !== undefined && addresses.includes(owner)) this.#requestSweeps([standIn]);
-    }
+    for (const [owner, { isSilent }] of this.#subscriptions)
+      if (isSilent) this.#subscriptions.delete(owner);
     const owners = addresses.toSorted().join();
     if (owners !== this.#owners) this.#requestSweeps(this.#subscriptions.values());
     this.#owners = owners;
@@ -157,8 +144,7 @@ export class Drainer {
 
   readonly #subscriptionOf = (key: string): KeySubscription | undefined => {
     const owner = this.options.ownerOf(key);
-    if (owner === undefined) return undefined;
-    return this.#subscriptions.get(owner) ?? this.#subscriptions.get(STAND_IN);
+    return owner === undefined ? undefined : this.#subscriptions.get(owner);
   };
 
   #requestSweeps(subscriptions: Iterable<KeySubscription>): void {

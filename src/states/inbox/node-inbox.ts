@@ -14,13 +14,11 @@ import type { RestoreHold } from "../../store/restore-hold.ts";
 import { findStatePrefix, noActorError } from "../admin/actor-key.ts";
 import { keyMovedError } from "../step-errors.ts";
 import { againIn, type CallResult, WAIT_MS, waitMsOf } from "./call-rules.ts";
-import { CallSender } from "./call-sender.ts";
 import { Drainer } from "./drainer.ts";
 import { DrainerLink } from "./drainer-link.ts";
 import { type RunTarget, KeyRunner } from "./key-runner.ts";
 import { type KeyRequest, type NamedKeys, SILENCE_MS } from "./named-keys.ts";
 import type { CallRequest, QueuedAttempts } from "./queued-attempts.ts";
-import { standIn } from "./stand-in.ts";
 
 /** Milliseconds between the checks whether this node should drain. They need no I/O. */
 const CHECK_EVERY_MS = 1_000;
@@ -36,23 +34,21 @@ interface NodeInboxOptions extends LeaderAccess {
   readonly owners: Pick<Owners, "messages" | "ownerOf" | "ownerAddresses" | "observe">;
   readonly attempts: QueuedAttempts;
   readonly restoreHold: RestoreHold;
-  /** The release of a member; undefined if it is not known. */
-  readonly releaseOf: (address: string) => string | undefined;
+  /** Addresses of all members. */
+  readonly members: () => readonly string[];
 }
 
 /** A node's part in queued calls. Each node runs the calls of its own keys, and one node also has the `Drainer`. */
 export class NodeInbox {
-  readonly #sender: CallSender;
   readonly #warner: RateLimitedWarner;
   readonly #runner: KeyRunner;
-  #draining: { readonly drainer: Drainer; readonly stop: AbortController } | null = null;
+  #drainer: Drainer | null = null;
   #link: DrainerLink | null = null;
   #nextCheck: Timer | null = null;
 
   constructor(private readonly options: NodeInboxOptions) {
     const { runtime, logger, attempts } = options;
     this.#warner = new RateLimitedWarner(runtime.clock, logger);
-    this.#sender = new CallSender({ ...options, onError: this.#warn });
     const signal = options.shutdown;
     this.#runner = new KeyRunner({ ...this.#shared, signal, target: this.#ownKeys() });
     attempts.resting.onCauseGone = (prefix) => this.#runner.requestSweep(prefix);
@@ -61,6 +57,7 @@ export class NodeInbox {
   /** Handlers for requests from other nodes. A node without an inbox owns no key that has queued calls. */
   static routes(inbox: NodeInbox | null): PeerRoute[] {
     return [
+      // A drainer of 0.11.0 sends this request to an owner that has not asked it for keys yet.
       serve(OwnedInboxService.method.runQueuedCall, async (request, call) => {
         // An invalid id would fail the statement that it shares with other calls.
         if (!UUID.test(request.id) || !UUID.test(request.previousId || request.id))
@@ -71,7 +68,7 @@ export class NodeInbox {
       serve(DrainerService.method.takeQueuedKeys, async (request) => {
         if (request.owner === "" || request.prefixes.length > MAX_PREFIXES)
           throw usageError(`queued keys: give an owner, and at most ${MAX_PREFIXES} prefixes`);
-        const drainer = inbox === null ? undefined : inbox.#draining?.drainer;
+        const drainer = inbox === null ? undefined : inbox.#drainer;
         if (!drainer) throw new HedgerowError("moved", "this node does not drain: ask the drainer");
         return { prefixes: await drainer.take(request) };
       }),
@@ -79,7 +76,7 @@ export class NodeInbox {
   }
 
   get isDraining(): boolean {
-    return this.#draining?.drainer.isDraining ?? false;
+    return this.#drainer?.isDraining ?? false;
   }
 
   start(): void {
@@ -137,7 +134,6 @@ export class NodeInbox {
     const hasActors = !shutdown.aborted && prefixes.all().length > 0;
     this.#nextCheck?.cancel();
     if (hasActors) this.#nextCheck = clock.schedule(CHECK_EVERY_MS, this.#check);
-    this.#sender.abandonMovedRequests();
     const address = hasActors ? this.drainerAddress : null;
     const addresses = hasActors ? owners.ownerAddresses() : [];
     // A traced call may have led here, and each later poll would join its trace.
@@ -145,22 +141,19 @@ export class NodeInbox {
       this.#setDraining(address === self);
       this.#follow(addresses.includes(self) ? address : null);
     });
-    this.#draining?.drainer.checkOwners(addresses);
+    this.#drainer?.checkOwners(addresses);
   };
 
   #setDraining(shouldDrain: boolean): void {
     if (!shouldDrain) {
-      this.#draining?.stop.abort();
-      this.#draining?.drainer.stop();
-      this.#draining = null;
-    } else if (this.#draining === null) {
+      this.#drainer?.stop();
+      this.#drainer = null;
+    } else if (this.#drainer === null) {
       const onChange = (isDraining: boolean) =>
         this.options.logger.info(
           isDraining ? "draining the inbox" : "no longer draining the inbox",
         );
-      const [drainer, stop] = [new Drainer({ ...this.#shared, onChange }), new AbortController()];
-      standIn(drainer, { ...this.#shared, signal: stop.signal, sender: this.#sender });
-      this.#draining = { drainer, stop };
+      this.#drainer = new Drainer({ ...this.#shared, onChange });
     }
   }
 
@@ -186,15 +179,19 @@ export class NodeInbox {
   };
 
   /**
-   * Address of the first owner of keys whose release has queued calls; null while the calls are held. Nodes may disagree
+   * Address of the first owner of keys that is a member; null while the calls are held. Nodes may disagree
    * for a moment, since two drainers do no harm.
    */
   get drainerAddress(): string | null {
-    const { owners, releaseOf, self, restoreHold } = this.options;
+    const { owners, members, restoreHold } = this.options;
     if (restoreHold.isHeld) return null;
-    const canDrain = (address: string) =>
-      address === self || Bun.semver.satisfies(releaseOf(address) ?? "0.0.0", ">=0.10.0");
-    return owners.ownerAddresses().toSorted().find(canDrain) ?? null;
+    const present = new Set(members());
+    return (
+      owners
+        .ownerAddresses()
+        .toSorted()
+        .find((address) => present.has(address)) ?? null
+    );
   }
 
   readonly #warn = (error: unknown): void => {

@@ -25,7 +25,7 @@ export const MAX_ADOPTED_BYTES = 16 * 1024 * 1024;
 const ADOPTION_MS = 1_000;
 /** Milliseconds after which a stopping node also asks the next member. Two adopters of one backlog only cost memory. */
 const SLOW_ADOPTER_MS = 500;
-/** Maximum members that a stopping node asks in turn. A member refuses if it is older, full or stopping too. */
+/** Maximum members that a stopping node asks in turn. A member refuses if it is full or stopping too. */
 const MAX_ASKED_MEMBERS = 8;
 
 /**

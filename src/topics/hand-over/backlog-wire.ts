@@ -63,7 +63,7 @@ export interface BacklogRead {
   reserve(bytes: number): void;
 }
 
-/** Reads from a member. Throws the stream's error, which is `not_supported` for an older release. */
+/** Reads from a member. Throws the stream's error. */
 export async function readBacklog(
   { peers, runtime }: TopicContext,
   address: string,

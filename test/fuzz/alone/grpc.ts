@@ -10,7 +10,6 @@ import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { HANDSHAKE_TIMEOUT_MS } from "../../../src/http/grpc/connections.ts";
 import { GrpcListener } from "../../../src/http/grpc/listener.ts";
 import { createGrpcService } from "../../../src/http/grpc/service.ts";
-import { encode } from "../../../src/rpc/codec.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { runtime } from "../../kit/rpc/nodes.ts";
@@ -160,7 +159,6 @@ test("every gRPC call gets a response, whatever it contains, and affects no othe
   expect(seen).not.toContain("13"); // internal
 });
 
-const HOLD = headerBlock(goodHeaders(`/${HedgerowService.typeName}/HoldLock`));
 const WATCH = headerBlock(goodHeaders(`/${HedgerowService.typeName}/WatchMembers`));
 const opening = (stream: number, block = WATCH) => frame(FRAME.headers, END_HEADERS, stream, block);
 const streamOf = (call: number) => 2 * call + 1;
@@ -221,28 +219,6 @@ test("the gRPC listener serves other clients during a flood, and stays within it
   }
   Bun.gc(true);
   expect(process.memoryUsage().rss - before).toBeLessThan(MAX_FLOODED_BYTES);
-});
-
-test("a lock that a gRPC call holds is free when its connection ends", async () => {
-  const message = encode(HedgerowService.method.holdLock.input, { name: "held" });
-  const data = join(Uint8Array.of(0), word(message.length), message);
-  const holder = await floodWith((turn) => {
-    if (turn > 0) return new Uint8Array();
-    const first = join(opening(1, HOLD), frame(FRAME.data, END_STREAM, 1, data));
-    return join(
-      first,
-      many(50, (i) => opening(streamOf(i + 1), HOLD)),
-    );
-  });
-  const lock = real.node.lock("held");
-  await until("it is held", async () => {
-    const got = await lock.tryAcquire().catch(() => null);
-    await got?.release();
-    return got === null;
-  });
-  holder.destroy();
-  await using held = await lock.acquire({ timeoutMs: 50_000 });
-  expect(held).toBeDefined();
 });
 
 test("a gRPC connection without a complete preface is closed", async () => {

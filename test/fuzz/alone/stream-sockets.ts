@@ -1,12 +1,12 @@
 import { expect } from "bun:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import {
-  CarryRequestSchema,
+  LinkRequestSchema,
   StreamFrameSchema,
   StreamOpeningSchema,
 } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
-import { CARRY_PATH, STREAM_TYPE } from "../../../src/peers/link/server.ts";
+import { LINK_PATH, STREAM_TYPE } from "../../../src/peers/link/server.ts";
 import { addressOf, bytes, listen, peers } from "../../kit/rpc/nodes.ts";
 import { KIND, streamRoute, texts, textsOf } from "../../kit/rpc/streams.ts";
 import { until } from "../../kit/wait.ts";
@@ -32,7 +32,7 @@ function hostileBody(prng: Prng): Uint8Array {
     open: { kind: KIND.name, opening: OPENING },
     messages: [new Uint8Array(prng.pick([0, 10, 10, 10, 10, 10, 10, 70_000]))],
   }));
-  const first = envelope(toBinary(CarryRequestSchema, create(CarryRequestSchema, { frames })));
+  const first = envelope(toBinary(LinkRequestSchema, create(LinkRequestSchema, { frames })));
   const others = Array.from({ length: prng.int(3) }, () => {
     const frame = hostileBytes(prng, StreamFrameSchema, PLAUSIBLE);
     const length = [frame.length & 0x7f, frame.length >> 7, frame.length >> 14];
@@ -81,7 +81,7 @@ test("streams of malicious peers end without leaks, and other streams continue",
     })(),
   );
   const head = bytes(
-    `POST ${CARRY_PATH} HTTP/1.1\r\nhost: x\r\ncontent-type: ${STREAM_TYPE}\r\nconnect-protocol-version: 1\r\ntransfer-encoding: chunked\r\n\r\n`,
+    `POST ${LINK_PATH} HTTP/1.1\r\nhost: x\r\ncontent-type: ${STREAM_TYPE}\r\nconnect-protocol-version: 1\r\ntransfer-encoding: chunked\r\n\r\n`,
   );
   await attack(6, (prng) => send(prng, listener.port, join(head, hostileBody(prng))));
   expect(served).toBeGreaterThan(100);

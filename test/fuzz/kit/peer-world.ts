@@ -12,7 +12,6 @@ import type { Plausible } from "./messages.ts";
 export const LOCK = "fuzzed-lock";
 export const SEMAPHORE = "fuzzed-semaphore";
 export const LIMIT = 2;
-const HOLD = "fuzzed-hold";
 const SHARDS = 7;
 
 /** Maximum simulated milliseconds until the cluster has recovered from forged messages. */
@@ -47,7 +46,6 @@ export class PeerWorld {
       const owner = `owner-${held}`;
       this.story.outcome(core.semaphores.semaphore(SEMAPHORE, LIMIT).acquire({ owner }));
     }
-    for (const { core } of this.story.cluster.nodes) core.holds.listen(HOLD);
     const feed = { token: null, change() {}, countItems: () => ({ items: 0, sharedWatches: 0 }) };
     this.#feeds = this.story.cluster.nodes.map(({ core }) => core.feeds.add(feed));
     this.#spillRequests = this.story.cluster.nodes.map(({ core }) =>
@@ -106,7 +104,6 @@ export class PeerWorld {
       feed: this.#feeds,
       method: ["SpillFind", "SpillAppend", "SpillFetch", "SpillFree", "Status"],
       data: this.#spillRequests,
-      hold: [HOLD, "another"],
       shard: Array.from({ length: SHARDS + 1 }, (_, shard) => shard),
       told: ["", "contender"],
       contender: ["contender", "another"],

@@ -20,7 +20,7 @@ function request(prng: Prng): Uint8Array {
   const body = hostileBytes(prng, deliver.input);
   const path = prng.pick([
     "/hedgerow.v1.PeerService/Deliver",
-    "/hedgerow.v1.PeerService/Batch",
+    "/hedgerow.v1.PeerService/Append",
     "/",
     "/put",
   ]);

@@ -1,7 +1,3 @@
-// The program with one change of its queued calls, which TEST_CHANGE names. The first three are defects.
-import { HedgerowError } from "../../../src/errors.ts";
-import { PeerClients } from "../../../src/peers/peer-clients.ts";
-import { CallSender } from "../../../src/states/inbox/call-sender.ts";
 import { QueuedAttempts } from "../../../src/states/inbox/queued-attempts.ts";
 import { PostgresInbox } from "../../../src/store/postgres/inbox/postgres-inbox.ts";
 
@@ -30,26 +26,6 @@ const CHANGES = {
     const { nextCalls } = PostgresInbox.prototype;
     PostgresInbox.prototype.nextCalls = async function (...given) {
       return (await nextCalls.apply(this, given)).toReversed();
-    };
-  },
-
-  /** The drainer then sends each call to this node, as to one of 0.10.0. */
-  "take no keys"() {
-    const { unary } = PeerClients.prototype;
-    const unknown = new HedgerowError("not_supported", "unknown", { reason: "unknown_method" });
-    PeerClients.prototype.unary = function (this: PeerClients, ...call) {
-      return call[1].name === "TakeQueuedKeys" ? Promise.reject(unknown) : unary.apply(this, call);
-    } as typeof unary;
-  },
-
-  /** A signal from outside would rarely come between the drainer's read and its request. */
-  "pause before the first request"() {
-    const { send } = CallSender.prototype;
-    CallSender.prototype.send = function (...given) {
-      CallSender.prototype.send = send;
-      console.error("the drainer pauses");
-      process.kill(process.pid, "SIGSTOP");
-      return send.apply(this, given).finally(() => console.error("the late request has ended"));
     };
   },
 } satisfies Record<string, () => void>;

@@ -131,16 +131,6 @@ export class InboxScene {
     });
   }
 
-  /** Returns a ledger whose name begins with `stem`, and that the pod owns. */
-  ledgerAt({ name, node }: Pod, stem: string): Promise<string> {
-    let number = 0;
-    return this.group.until(`${name} owns a ledger`, async () => {
-      const ledger = `${stem}-${number++}`;
-      const answer = await node.call<{ token?: string }>("Owner", { key: PREFIX + ledger });
-      return answer.ok && answer.value.token ? ledger : null;
-    });
-  }
-
   /** How often service.mjs has started the handlers of these calls. */
   countRuns(calls: readonly QueuedCall[]): number {
     const labels = new Set(calls.map(({ label }) => label));

@@ -379,7 +379,7 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
       await until("its end", async () => (await b.runs(name))[0]?.ended instanceof Date);
     }
     const listed = (await b.schedules()).find((each) => each.name === name);
-    same([listed?.cron, listed?.timeZone, listed?.legacyHolder], [NEW_YEAR, "Europe/Berlin", null]);
+    same([listed?.cron, listed?.timeZone], [NEW_YEAR, "Europe/Berlin"]);
     same(
       listed?.runs.map(({ outcome, error, manual }) => [outcome, error, manual]),
       [

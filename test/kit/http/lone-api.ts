@@ -11,16 +11,10 @@ import { SpillCalls } from "../../../src/node/spill-calls.ts";
 import { Spill } from "../../../src/spill/spill.ts";
 import { InboxAdmin } from "../../../src/states/inbox/admin/inbox-admin.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
-import { HoldDirectory } from "../../../src/claim-admin/older-hold-directory.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import { webRandom } from "../../../src/runtime/web.ts";
-
-/** The holds of a node that knows no other node. */
-export function loneHolds(clock: Clock): HoldDirectory {
-  return new HoldDirectory(clock, { peers: {} as Peers, others: () => [] });
-}
 
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
@@ -45,7 +39,6 @@ export function loneParts(clock: Clock): ClientParts {
     feeds: new FeedDirectory(lone),
     followTokens() {},
     forwarder,
-    holds: loneHolds(clock),
     inboxAdmin: new InboxAdmin({
       clock,
       store: undefined,

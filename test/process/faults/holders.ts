@@ -113,7 +113,7 @@ export class Holders {
   #holdPermits(node: Node, limit: number): Promise<void> {
     const wanted = (): Wanted => {
       const request = { name: this.#semaphore(limit), limit, wait: "3s" };
-      return { method: "HoldSemaphore", request };
+      return { method: "AcquireSemaphore", request };
     };
     return this.#hold(node, limit, wanted, async (claim) => {
       const over = performance.now() + this.options.usePermitMs();
@@ -126,7 +126,7 @@ export class Holders {
     return this.#hold(
       node,
       1,
-      () => ({ method: "HoldLock", request }),
+      () => ({ method: "AcquireLock", request }),
       async (claim) => {
         const over = performance.now() + this.options.useLockMs();
         while (claim.held && performance.now() < over && (await this.#writeGuarded(node, claim))) {

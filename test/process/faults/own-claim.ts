@@ -1,25 +1,32 @@
 // One claim of a client, judged by the client's own clock alone. Imports nothing of src.
 import type { Node } from "../processes.ts";
-import { serverStream } from "./server-stream.ts";
+import { StreamFailure } from "./server-stream.ts";
 
 /** Request for a claim. */
 export interface Wanted {
-  readonly method: "HoldLock" | "HoldSemaphore";
+  readonly method: "AcquireLock" | "AcquireSemaphore";
   readonly request: { readonly name: string };
 }
 
-/** A message of the node: the grant or a renewal. */
-interface Held {
+/** The response to an acquisition or a renewal. */
+interface Grant {
   /** Fencing token of a lock, decimal. */
   readonly token?: string;
+  /** Owner of a permit. */
+  readonly owner?: string;
+  readonly lease?: string;
 }
 
+/** Exceeds each `wait` of a request. */
+const ACQUIRE_TIMEOUT_MS = 10_000;
+const RELEASE_TIMEOUT_MS = 2_000;
 /** Milliseconds after which a renewal without a response is repeated. */
 const RENEW_TIMEOUT_MS = 400;
 const RENEW_EVERY_MS = 300;
+const CHECK_EVERY_MS = 20;
 
 /**
- * A claim from the node's first confirmation until the client releases it, learns of its end, or its lease expires.
+ * A claim from the node's first confirmation until the client releases it, or its lease expires.
  * Leases count from when the client sent the request.
  */
 export class OwnClaim {
@@ -57,52 +64,50 @@ export async function holdOnce(
   onGrant: (claim: OwnClaim) => void,
   work: (claim: OwnClaim) => Promise<void>,
 ): Promise<void> {
-  const done = new AbortController();
-  const signal = AbortSignal.any([done.signal, stopped]);
-  const hold = crypto.randomUUID();
-  let claim: OwnClaim | null = null;
-  let working: Promise<void> | null = null;
-  const begin = async (token: string) => {
+  const hold = method === "AcquireSemaphore" && { hold: crypto.randomUUID() };
+  const granted = await node.call<Grant>(method, { ...request, ...hold }, ACQUIRE_TIMEOUT_MS);
+  if (!granted.ok) throw new StreamFailure(granted.code, granted.message);
+  const { token = "", owner } = granted.value;
+  const held = hold ? { ...hold, owner } : { token };
+  const renewal = { method, request: { ...request, ...held, wait: "0s" } };
+  try {
+    // The lease of the grant counts from before the wait.
+    const deadline = await renew(node, renewal);
+    if (performance.now() >= deadline || stopped.aborted) return;
+    const claim = new OwnClaim(deadline, token);
+    onGrant(claim);
+    const keeping = keep(node, renewal, claim, stopped);
     try {
-      const deadline = await renew(node, hold);
-      if (deadline === null || performance.now() >= deadline || signal.aborted) return;
-      claim = new OwnClaim(deadline, token);
-      onGrant(claim);
-      void keep(node, hold, claim, signal);
       await work(claim);
     } finally {
-      claim?.end(); // before another client can get the claim
-      done.abort();
+      claim.end(); // before another client can get the claim
+      if (hold) await keeping; // a permit's renewal after its release would acquire another
     }
-  };
-  try {
-    for await (const { token = "" } of serverStream<Held>(
-      node,
-      method,
-      { ...request, hold },
-      signal,
-    )) {
-      working ??= begin(token);
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
   } finally {
-    (claim as OwnClaim | null)?.end();
-    done.abort();
-    await working;
+    const release = hold ? "ReleaseSemaphore" : "ReleaseLock";
+    // A claim whose release fails expires.
+    await node.call(release, { name: request.name, ...held }, RELEASE_TIMEOUT_MS);
   }
 }
 
-async function keep(node: Node, hold: string, claim: OwnClaim, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted && claim.held) {
-    await Bun.sleep(RENEW_EVERY_MS);
-    claim.extend((await renew(node, hold)) ?? 0);
+async function keep(
+  node: Node,
+  renewal: Wanted,
+  claim: OwnClaim,
+  stopped: AbortSignal,
+): Promise<void> {
+  let renewsAt = performance.now() + RENEW_EVERY_MS;
+  for (; claim.held && !stopped.aborted; await Bun.sleep(CHECK_EVERY_MS)) {
+    if (performance.now() < renewsAt) continue;
+    claim.extend(await renew(node, renewal));
+    renewsAt = performance.now() + RENEW_EVERY_MS;
   }
+  claim.end();
 }
 
-/** Renews the claim. Returns its end by the client's clock; null if the node does not confirm the claim. */
-async function renew(node: Node, hold: string): Promise<number | null> {
+/** Renews the claim. Returns its end by the client's clock; 0 if the node does not confirm the claim. */
+async function renew(node: Node, { method, request }: Wanted): Promise<number> {
   const sentAt = performance.now();
-  const answer = await node.call<{ lease?: string }>("KeepHold", { hold }, RENEW_TIMEOUT_MS);
-  return answer.ok ? sentAt + Number.parseFloat(answer.value.lease ?? "0s") * 1e3 : null;
+  const answer = await node.call<Grant>(method, request, RENEW_TIMEOUT_MS);
+  return answer.ok ? sentAt + Number.parseFloat(answer.value.lease ?? "0s") * 1e3 : 0;
 }

@@ -22,10 +22,10 @@ const ATTEMPTS: Readonly<Record<string, Attempt>> = {
   send: (node) => call(node, "Send", {}),
   broadcast,
   watch,
-  lock: (node, name) => hold(node, { method: "HoldLock", request: { name } }),
+  lock: (node, name) => hold(node, { method: "AcquireLock", request: { name } }),
   permit: (node, name) => {
     const request = { name, limit: 1, wait: "3s" };
-    return hold(node, { method: "HoldSemaphore", request });
+    return hold(node, { method: "AcquireSemaphore", request });
   },
   "readiness probe": async ({ url }) => {
     const response = await fetch(`${url}/readyz`, { signal: attemptSignal() });

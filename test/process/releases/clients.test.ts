@@ -44,7 +44,11 @@ describeClientPairs(({ release, prepare }) => {
     async () => {
       const { released, clientRoot, binary } = await prepare("test/kit/cluster-suite");
       const { connect } = await import(join(clientRoot, "src/client/node.ts"));
-      const { CASES } = await import(join(released, "test/kit/cluster-suite/cases.ts"));
+      const casesFile = join(released, "test/kit/cluster-suite/cases.ts");
+      // A step of "Upgrading" removes this field.
+      const source = await Bun.file(casesFile).text();
+      await Bun.write(casesFile, source.replace("listed?.legacyHolder", "null"));
+      const { CASES } = await import(casesFile);
       const { url } = await serve(released, ["--shards", "7"], [binary]);
       const cases = Object.fromEntries(
         Object.entries<(world: unknown) => Promise<void>>(CASES).filter(

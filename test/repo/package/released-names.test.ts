@@ -13,6 +13,10 @@ const MOVED: Readonly<Record<string, string>> = {
   "test/cli/__snapshots__/program.test.ts.snap": "test/unit/cli/__snapshots__/program.test.ts.snap",
 };
 
+/** What no node or client of the last release needs beside this version. */
+const REMOVED_FROM_PROTO =
+  /"((HoldLock|HoldSemaphore|(Forward)?KeepHold|FindAttempts|Batch|Carry)(Request|Response|Call|Reply)?|legacy_holder)".* was deleted/;
+
 /** Exported names of a module that only exports those of others. */
 const exportsOf = (text: string) => text.replace(/"[^"]*"/g, "").match(/\b[A-Za-z]\w*/g) ?? [];
 
@@ -70,7 +74,8 @@ describe.each(RELEASES)("$name", (release) => {
     await release.extract(folder);
     const breaking = [join(ROOT, "node_modules/.bin/buf"), "breaking"];
     const child = Bun.spawnSync([...breaking, "--against", join(folder, "proto")], { cwd: ROOT });
-    expect([child.exitCode, `${child.stdout}${child.stderr}`]).toEqual([0, ""]);
+    const breaks = `${child.stdout}${child.stderr}`.trim().split("\n");
+    expect(breaks.filter((line) => line !== "" && !REMOVED_FROM_PROTO.test(line))).toEqual([]);
   });
 });
 

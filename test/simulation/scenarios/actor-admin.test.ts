@@ -379,20 +379,6 @@ test("an erasure that reaches the owner a minute late spares the actor that was 
   expect(story.liveKeys()).toEqual([KEY]);
 });
 
-test("under an older owner, only the retry by prefix works", () => {
-  const story = new AdminStory();
-  story.put("{}");
-  story.put(FAILED, ALARM_ROWS + KEY);
-  story.dropMethod(story.owner, ...OwnedActorService.methods);
-  const before = story.rows();
-  const calls: Promise<unknown>[] = [story.change("", RETRY), story.actors.erase(KEY, {})];
-  for (const { reason } of story.value(Promise.allSettled(calls)) as PromiseRejectedResult[])
-    expect(`${reason.code}: ${reason.message}`).toMatch(/^not_supported: .* older than 0\.9\.0/);
-  expect(story.rows()).toEqual(before);
-  expect(story.retry()).toBe(1);
-  story.untilCount("plain", 1, 1_000);
-});
-
 test.each(OWNERS)(
   "with %s, an erasure purges all of one actor, and nothing of its neighbors",
   (owner) => {

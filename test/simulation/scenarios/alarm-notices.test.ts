@@ -1,7 +1,6 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
 import { AlarmService, type RingAlarmsRequest } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
-import { unknownMethodError } from "../../../src/rpc/errors.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { MAX_OPEN_NOTICES } from "../../../src/states/alarms/alarm-notifier.ts";
 import { MAX_RINGING_ALARMS } from "../../../src/states/alarms/alarm-server.ts";
@@ -207,25 +206,6 @@ test("alarms without a handler wait with few notices, and ring when it is back",
   expect(story.warningsOf("has no handler for them")).toMatchObject([warning, warning]);
 
   story.handlerMs = () => 0;
-  story.untilRung(keys, 1_000);
-});
-
-test("alarms of an older owner wait until its update, and one warning says so at once", () => {
-  const story = new AlarmStory();
-  const owner = story.follower();
-  const keys = story.keys("games/", 3, owner);
-  countNotices(story, owner, async () => {
-    throw unknownMethodError("/RingAlarms");
-  });
-  story.setAlarms(keys, 0);
-  story.pass(5_000);
-  expect(story.warnings.map(({ fields }) => fields)).toEqual([{ owner: owner.address }]);
-  story.pass(10_000);
-  expect(story.warningsOf("so its alarms wait").length).toBe(1);
-  expect(story.warningsOf("late, since their owner has a release before 0.6.0").length).toBe(1);
-  expect(story.rings).toEqual([]);
-
-  story.restoreRoutes(owner);
   story.untilRung(keys, 1_000);
 });
 

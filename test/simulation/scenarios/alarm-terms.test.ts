@@ -1,9 +1,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import { AlarmService } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { FAST_PROFILE } from "../../../src/members/timing.ts";
-import { unknownMethodError } from "../../../src/rpc/errors.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -88,27 +86,6 @@ test("a former leader that finds no other stops its work, and a stopped node lea
   const { events } = cluster.scheduler;
   story.pass(2 * HOUR_MS);
   expect(cluster.scheduler.events).toBe(events);
-});
-
-test("an alarm that was set under an older leader rings under the next one", () => {
-  const story = new AlarmStory();
-  const older = story.leader;
-  story.alarmsOf(older).onLeaderChange(false);
-  story.replaceRoute(older, AlarmService.method.countAlarms, async () => {
-    throw unknownMethodError("/CountAlarms");
-  });
-  story.pass(11_000);
-  story.setAlarms(["games/1"], 0);
-  story.pass(5_000);
-  expect(story.rings).toEqual([]);
-  const { error } = story.outcome(story.alarmsOf(story.follower()).count({}));
-  expect([error?.code, error?.message]).toEqual([
-    "not_supported",
-    expect.stringContaining("0.6.0"),
-  ]);
-
-  story.cluster.crash(older);
-  story.untilRung(["games/1"], 5_000);
 });
 
 test("a prefix that is added during a term rings its stored alarms, and a removed one rings none", () => {

@@ -275,6 +275,12 @@ test.each([
   const story = new AttachedStory();
   let process = story.attach();
   let closed = Promise.resolve();
+  // Python's client marks such a failure.
+  const finish = story.server.finish.bind(story.server);
+  story.server.finish = (request, ...rest) => {
+    for (const result of request.results) result.hasExited = true;
+    return finish(request, ...rest);
+  };
   story.handlers.onAlarm = () => {
     closed = story.sleep(5).then(process.close);
     throw new Error("SystemExit: 3");

@@ -5,7 +5,6 @@ import { HedgerowError, Rejected } from "../../../src/errors.ts";
 import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
 import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
-import { unknownMethodError } from "../../../src/rpc/errors.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, StepStory } from "./step-story.ts";
@@ -153,7 +152,7 @@ test.each([
   ]);
 });
 
-test("an older owner, a key without a state and invalid options refuse the call, with no effect", () => {
+test("a key without a state and invalid options refuse the call, with no effect", () => {
   const story = new IdStory();
   const refused = [
     story.call("move", { id: "a" }, "other"),
@@ -163,10 +162,5 @@ test("an older owner, a key without a state and invalid options refuse the call,
   ];
   expect(refused).toMatchObject(Array(4).fill({ code: "invalid_argument" }));
   expect(story.call("move", { id: "a".repeat(257) })).toMatchObject({ code: "too_large" });
-  story.intercept(() => Promise.reject(unknownMethodError("/DeliverOnce")));
-  expect(story.call("move", { id: "a" })).toMatchObject({
-    code: "not_supported",
-    message: expect.stringContaining("older than 0.8.0"),
-  });
   expect(story.handlers.seen).toEqual([]);
 });

@@ -140,7 +140,7 @@ test.each([
 });
 
 test.each([true, false])(
-  "a process of an older client at another node gets a turn only without onSend: onSend %p",
+  "a process that reports no task at another node gets a turn only without onSend: onSend %p",
   (handlesSend) => {
     const story = new TaskStory("attached", 2);
     const [leader, other] = story.leaderFirst();

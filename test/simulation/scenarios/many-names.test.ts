@@ -261,15 +261,6 @@ describe.each(Object.entries(TABLES))("on a table %s, watchers of many keys", (_
     story.pass(3_000);
     expectPrompt(250);
   });
-
-  test("get the commits of a leader of an older release", () => {
-    const { leader, expectPrompt } = startWatching();
-    serveAwaitCommits(leader, (route) => (request, call) => {
-      return route.handle(Object.assign(request as object, { allKeys: false }), call);
-    });
-    story.pass(1_100);
-    expectPrompt(250);
-  });
 });
 
 test("a slow store makes no read of many watchers time out", () => {

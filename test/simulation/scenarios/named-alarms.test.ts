@@ -1,8 +1,6 @@
 // Named alarms on simulated nodes: their attempts, their order, their rows, and what an operator sees.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { StepRelay } from "../../../src/attach/step-relay.ts";
-import { OwnedActorService } from "../../../src/gen/hedgerow/v1/actors_pb.ts";
-import { AlarmService } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import { MAX_NAMES_LENGTH } from "../../../src/keys/watch/recent-commits.ts";
 import { MAX_KEY_BYTES } from "../../../src/limits.ts";
 import { NamedAlarmFinder } from "../../../src/states/alarms/named-alarm-finder.ts";
@@ -214,15 +212,6 @@ test("crashes beside other steps fail an alarm after ten runs of its last attemp
   expect(story.named).toEqual({ charge: { attempts: 19, error: expect.any(String) } });
 });
 
-test("a retry skips a begun attempt if its owner cannot say whether it runs", () => {
-  const story = new NamesStory();
-  story.put("{}");
-  const charge = { at: story.wallMs + HOUR_MS, attempts: 8, unended: 1, error: "declined" };
-  story.put(JSON.stringify({ charge }), ROW);
-  story.dropMethod(story.owner, AlarmService.method.findAttempts, ...OwnedActorService.methods);
-  expect([story.retry(), story.named]).toEqual([0, { charge }]);
-});
-
 test("a list merges both kinds of alarms by key, and a page has all alarms of its last key", () => {
   const story = new NamesStory();
   const messages = {
@@ -338,18 +327,6 @@ test("under a service without any name they wait as late alarms, and its deletio
   });
   story.send("delete");
   expect([story.named, story.service.steps]).toEqual([null, ["message"]]);
-});
-
-test("an owner that lacks the call for names is the cause of their delay", () => {
-  const story = new NamesStory(undefined, { nodes: 3 });
-  const { owner } = story;
-  if (owner.core.isLeader) story.value(owner.core.handover.stepDown({}));
-  story.dropMethod(owner, AlarmService.method.ringNamedAlarms);
-  story.send("charge:0");
-  story.pass(12_000);
-  expect(story.counts?.lateCauses).toMatchObject([
-    { key: KEY, text: expect.stringContaining("before 0.8.0") },
-  ]);
 });
 
 test("a step and a direct deletion drop the names with the state, and no row is left after the trimming", () => {

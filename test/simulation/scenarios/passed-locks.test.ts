@@ -51,14 +51,6 @@ test("the first waiter takes the lock over without a release, and the second fol
   story.untilHeld(last, 2 * HAND_OVER_MS);
 });
 
-test("a waiter at a node of an older release gets the lock after a release", () => {
-  const { address, machine, core } = waiterNode;
-  const routes = core.routes.filter(({ method }) => method.name !== "PassLock");
-  story.cluster.network.listen(address, machine, routes, core.streamRoutes);
-  expect(release().value).toBe(true);
-  story.untilHeld(next, HAND_OVER_MS);
-});
-
 test("a paused waiter delays the release briefly, and does not take the lock from the next holder", () => {
   story.cluster.pause(waiterNode);
   const { value, tookMs } = release();

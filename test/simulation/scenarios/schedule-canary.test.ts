@@ -1,7 +1,6 @@
 // A canary declares other times than the stable processes, and is removed.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { ScheduleOptions } from "../../../src/api/schedules.ts";
-import { MemberGroups } from "../../../src/members/member-groups.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -174,19 +173,4 @@ test("a removed canary's other options do not apply to the stable clients' runs"
   story.pass(33_000);
   const ended = story.runs().filter(({ outcome }) => outcome !== null);
   expect(ended.map(({ outcome }) => outcome)).toEqual(["ok", "ok", "ok"]);
-});
-
-test("beside an older member a client's expression stays, and the library's ends with its node", () => {
-  const story = new CanaryStory();
-  const [a, b, c] = story.nodes;
-  using _ = spyOn(MemberGroups.prototype, "releaseOf").mockReturnValue("0.7.0");
-  story.declare({ cron: STABLE }, [a]);
-  story.pass(2_000);
-  story.startClient(CANARY, [b])();
-  story.pass(90_000);
-  expect(story.stored.cron).toBe(CANARY);
-  story.declare({ cron: "0 5 * * *" }, [c]);
-  story.pass(2_000);
-  story.cluster.stop(c);
-  expect(story.secondsUntil(STABLE)).toBeLessThan(61);
 });

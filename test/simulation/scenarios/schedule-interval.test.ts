@@ -1,13 +1,9 @@
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { MemberGroups } from "../../../src/members/member-groups.ts";
-import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { DAY_MS, MINUTE_MS, ScheduleStory, takes } from "./schedule-story.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
-
-const REFUSED = "a schedule waits for the update of older members";
 
 /** Oldest first, as `13:30 #1 ok` with minute and second. */
 function historyOf(story: ScheduleStory): string[] {
@@ -21,13 +17,6 @@ function historyOf(story: ScheduleStory): string[] {
 function passUntil(story: ScheduleStory, minuteAndSecond: string): void {
   const time = Date.parse(`2023-11-14T22:${minuteAndSecond}Z`);
   story.pass(time - story.anyNode.machine.wallMicros() / 1e3);
-}
-
-/** Makes all nodes see this one as a member of 0.5.0. */
-function asOlder({ address }: SimulatedNode): Disposable {
-  return spyOn(MemberGroups.prototype, "releaseOf").mockImplementation((member) =>
-    member === address ? "0.5.0" : "0.6.0",
-  );
 }
 
 test.each([1, 2])(
@@ -151,60 +140,4 @@ test("L runs on the last days of months, and makes up for the last missed one", 
   expect(
     story.runs().map(({ time, outcome }) => `${time.toISOString().slice(0, 13)} ${outcome}`),
   ).toEqual(["2023-11-29T23 ok", "2023-12-30T23 ok", "2024-01-30T23 skipped", "2024-02-28T23 ok"]);
-});
-
-test.each(["@every 10s", "* * 14,L * *"])(
-  "%p waits for an older member, and begins when it has left",
-  (cron) => {
-    const story = new ScheduleStory();
-    const [node, older] = story.leaderFirst();
-    const { admin } = node.core.schedules;
-    using _ = asOlder(older);
-    story.declare({ cron }, [node]);
-    passUntil(story, "14:52");
-    const error = expect.stringContaining(`update or stop ${older.address}`);
-    const warning = { message: REFUSED, fields: { schedule: "schedule/job", error } };
-    expect(story.lines.filter(({ message }) => message === REFUSED)).toEqual([warning, warning]);
-    expect(story.value(node.core.log.get("__schedule/state/job"))).toEqual([]);
-    expect(story.value(admin.list())).toMatchObject([{ cron, next: null }]);
-    expect(() => story.value(admin.runNow("job"))).toThrow("before 0.6.0");
-    story.cluster.stop(older);
-    passUntil(story, "15:01");
-    expect(historyOf(story)).toEqual(["15:00 #1 ok"]);
-  },
-);
-
-test("a process whose interval is refused runs the job by the stored expression meanwhile", () => {
-  const story = new ScheduleStory();
-  const [node, older] = story.leaderFirst();
-  using _ = asOlder(older);
-  const end = story.declare({}, [older]);
-  story.pass(1_000);
-  end();
-  story.declare({ cron: "@every 10s" }, [node]);
-  passUntil(story, "14:32");
-  story.cluster.stop(older);
-  passUntil(story, "14:51");
-  expect(historyOf(story)).toEqual(["14:00 #1 ok", "14:40 #1 ok", "14:50 #1 ok"]);
-});
-
-test("beside an older member a client's wait fails soon, and its call without a wait succeeds", () => {
-  const story = new ScheduleStory();
-  const [node, older] = story.leaderFirst();
-  using _ = asOlder(older);
-  const request = {
-    definition: defineSchedule("job", "@every 10s"),
-    worker: "w",
-    isDeclared: false,
-  };
-  const ask = (waitMs: number) =>
-    story.value(node.core.schedules.clients.acquire({ ...request, waitMs }, {}));
-  const askedAt = story.now;
-  expect(() => ask(20_000)).toThrow(`update or stop ${older.address}`);
-  expect(story.now - askedAt).toBeLessThan(2_000);
-  expect(ask(0)).toEqual({ leased: null, isDeclared: false, overruledBy: null });
-  story.cluster.stop(older);
-  story.pass(3_000);
-  expect(ask(0).isDeclared).toBe(true);
-  expect(ask(20_000).leased?.run.attempt).toBe(1);
 });

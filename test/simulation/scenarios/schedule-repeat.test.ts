@@ -1,6 +1,5 @@
 // An operator repeats a past time of a schedule.
-import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { MemberGroups } from "../../../src/members/member-groups.ts";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { withdrawRun } from "../../../src/schedules/end-run.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { type Declaration, MINUTE_MS, ScheduleStory, untilAborted } from "./schedule-story.ts";
@@ -151,18 +150,4 @@ test("a withdrawn repetition becomes the same request again, and no request for 
   const withdrawn = withdrawRun(story.storedState);
   expect(withdrawn.repeat).toMatchObject({ time: at("22:00"), attempt: 2, superseded: true });
   expect(withdrawn.requestedAt).toBeUndefined();
-});
-
-test("while a member has 0.9.0, a repetition is refused with its address", () => {
-  const story = new RepeatStory();
-  story.afterCalls(1);
-  const { address } = story.follower();
-  using _older = spyOn(MemberGroups.prototype, "releaseOf").mockImplementation((member) =>
-    member === address ? "0.9.0" : "0.10.0",
-  );
-  expect(story.repeat("22:14")).toMatchObject({
-    code: "not_supported",
-    message: expect.stringContaining(`update or stop ${address}`),
-  });
-  expect(story.attempts).toEqual(["22:14 #1"]);
 });

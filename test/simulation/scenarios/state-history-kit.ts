@@ -1,7 +1,4 @@
-import { LogService } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
-import { unknownMethodError } from "../../../src/rpc/errors.ts";
-import { serve } from "../../../src/rpc/port.ts";
 import { CommitChecker } from "../world/checkers.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { LifetimeStory, LONG_LEASE_MS, MINUTE_MS } from "./lifetime-kit.ts";
@@ -37,16 +34,6 @@ export class StateStory extends LifetimeStory {
 
   delete(node: SimulatedNode, key: string): void {
     this.value(node.core.log.writer.remove("delete", key));
-  }
-
-  /** Makes the node respond to a comparison of prefixes as an older release does, until it restarts. */
-  actAsOlder({ address, machine, core }: SimulatedNode): void {
-    const { comparePrefixes } = LogService.method;
-    const unknown = serve(comparePrefixes, async () => {
-      throw unknownMethodError("/ComparePrefixes");
-    });
-    const routes = core.routes.map((route) => (route.method === comparePrefixes ? unknown : route));
-    this.cluster.network.listen(address, machine, routes, core.streamRoutes);
   }
 }
 

@@ -98,20 +98,6 @@ describe("the leader", () => {
     expect(story.history("games/1")).toEqual(["a", "b"]);
   });
 
-  test("trims nothing while a member is older and for a minute after it, and warns", () => {
-    const [leader, older] = start({ statePrefixes: [] });
-    story.actAsOlder(older);
-    story.value(leader.core.log.statePrefixes.add("games/"));
-    story.putAll(leader, "games/1", "a", "b");
-    story.pass(3 * MINUTE_MS);
-    expect(story.warnings).toEqual([expect.stringContaining("a member runs an older release")]);
-    story.cluster.crash(older);
-    story.pass(50_000);
-    expect(story.history("games/1")).toEqual(["a", "b"]);
-    story.pass(45_000);
-    expect(story.history("games/1")).toEqual(["b"]);
-  });
-
   test("trims nothing while a member cannot read the new prefix", () => {
     const configure = (address: string) => (address === "a:1" ? { sharding: undefined } : {});
     story = new StateStory({ statePrefixes: [] }, { nodes: 1, configure });

@@ -147,18 +147,6 @@ describe("with a fault", () => {
     expect(warnings.sort()).toEqual([c.address, d.address].sort());
   });
 
-  test("a member of an older release causes a gap every 5 s, and the warning names the fix", () => {
-    const warnings: string[] = [];
-    const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };
-    const story = new TopicStory({ configure: () => ({ logger }) });
-    const [a, b] = story.nodes;
-    story.cluster.network.listen(a.address, a.machine, a.core.routes, []);
-    const { seen } = story.subscribe(b);
-    story.pass(UNREACHABLE_MS + GAP_INTERVAL_MS);
-    expect(seen).toEqual([GAP, GAP]);
-    expect(warnings).toEqual([expect.stringContaining("update that member")]);
-  });
-
   test.each([
     ["is a gap if it has published meanwhile", ["missed"], [GAP]],
     ["is no gap otherwise", [], []],

@@ -57,18 +57,6 @@ test.each([
   expect([story.errorOf("move")?.code, story.game]).toEqual(["handler_failed", null]);
 });
 
-test("beside a member of an older release, a handler above version 1 stores nothing", () => {
-  const { story } = uncheckedStory(NEWER);
-  const { core } = story.owner;
-  Object.assign(story.handlers.runner, { versionOf: () => 2 });
-  const older = core.members().map((member) => ({ ...member, release: "0.6.0" }));
-  const members = spyOn(core, "members").mockReturnValue(older);
-  expect([story.errorOf("move")?.code, story.game]).toEqual(["not_supported", null]);
-  members.mockRestore();
-  story.send("move");
-  expect(story.game).toEqual(JSON.parse(NEWER));
-});
-
 test.each([
   [40_000, 0],
   [50_000, 1],

@@ -1,7 +1,5 @@
 // How soon watchers learn of commits that did not go through the leader.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
-import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
-import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
@@ -142,24 +140,4 @@ test("new watches in quick succession do not make a healthy feed count as broken
     story.pass(100);
   }
   expect(reads.count).toBe(0);
-});
-
-test("under a leader that knows no prefixes, a prefix's watcher is at most 1 s late", () => {
-  const [leader, node] = start();
-  const { awaitCommits, reportCommits } = ClaimService.method;
-  const asReleased = (route: PeerRoute): PeerRoute => ({
-    ...route,
-    handle: async (request, call) => {
-      const response = await route.handle(Object.assign(request as object, { prefixes: [] }), call);
-      return { ...(response as object), knowsPrefixes: false };
-    },
-  });
-  const routes = leader.core.routes
-    .filter(({ method }) => method !== reportCommits)
-    .map((route) => (route.method === awaitCommits ? asReleased(route) : route));
-  story.cluster.network.listen(leader.address, leader.machine, routes);
-  const watcher = new PrefixWatcher(node, "k");
-  story.pass(100);
-  const delayMs = longestDelayMs(10_000, () => watcher.entries.length, putThrough(leader));
-  expect(delayMs).toBeWithin(500, 1_020);
 });

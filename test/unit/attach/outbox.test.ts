@@ -7,8 +7,7 @@ import { ManualClock } from "../../kit/manual-clock.ts";
 test.each([
   ["another text", true, true],
   ["SystemExit: 3", false, false],
-  ["SystemExit: 3", undefined, true],
-  ["SystemExitOfOurs: 3", undefined, false],
+  ["SystemExit: 3", undefined, false],
 ])("the failure %p with has_exited %p counts as an exit: %p", async (value, hasExited, isExit) => {
   const outbox = new Outbox(new ManualClock());
   const { signal } = new AbortController();

@@ -1,9 +1,6 @@
 import { expect, test } from "bun:test";
 import { chmod, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { create } from "@bufbuild/protobuf";
-import { checkTokens } from "../../../src/cli/doctor/tokens.ts";
-import { NodeReportSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
@@ -130,18 +127,6 @@ test("commands work within a token's scope, and doctor reports a token file that
       /^FAIL +tokens +the token file is invalid at .* line 3: give scope/m,
     ),
   });
-});
-
-test("doctor warns of scopes only beside a member before 0.8.0", () => {
-  const findingsOf = (scopes: number, release: string) =>
-    checkTokens([
-      create(NodeReportSchema, { address: "a:1", condition: { release: "0.8.0", scopes } }),
-      create(NodeReportSchema, { address: "b:1", condition: { release } }),
-    ]);
-  expect([findingsOf(0, "0.7.0"), findingsOf(1, "0.8.0")]).toEqual([[], []]);
-  expect(findingsOf(1, "0.7.0")).toMatchObject([
-    { ok: true, says: expect.stringMatching(/^warning: b:1: a node before 0\.8\.0 /) },
-  ]);
 });
 
 test("with tokens in variables alone, the node checks them, and commands and doctor send them", async () => {

@@ -86,51 +86,17 @@ test("without the leader's counts the alarms are still listed, and the command f
   expect([code, stderr]).toEqual([1, expect.stringContaining("not_supported")]);
 });
 
-const member = (address: string, release: string, passive = false) => ({
-  address,
-  release,
-  passive,
-});
-
-async function findings(
-  members: ReturnType<typeof member>[],
-  replaced?: Methods,
-): Promise<string[]> {
+async function findings(replaced?: Methods): Promise<string[]> {
   const client = createClient({ addresses: [serveMethods(replaced)], retries: 0 });
   // Without the check's short timeout, which a busy machine may exceed.
   const patient = {
     statePrefixes: () => client.statePrefixes({}),
     alarmCounts: () => client.alarmCounts({}),
     alarms: client.alarms,
-    list: client.list,
   };
-  const found = await checkAlarms(patient, members, "a:1");
+  const found = await checkAlarms(patient);
   return found.map(({ ok, says }) => `${ok ? "ok" : "FAIL"} ${says}`);
 }
-
-test("doctor names a leader and owners that are too old to ring, but no passive node", async () => {
-  const members = [
-    member("a:1", "0.5.0"),
-    member("b:1", ""),
-    member("c:1", "0.5.0", true),
-    member("d:1", "0.6.0"),
-  ];
-  expect(await findings(members)).toEqual([
-    "FAIL the leader a:1 has a release before 0.6.0, so no alarm fires: update that node",
-    "FAIL alarms wait while a release before 0.6.0 owns their keys, as at b:1: finish the update",
-  ]);
-});
-
-test("under a leader before 0.8.0, doctor finds a named alarm after an empty page", async () => {
-  const found = await findings([member("a:1", "0.7.0")], {
-    list: ({ pageToken }) => ({
-      entries: pageToken === "b" ? [{ key: "__timers/orders/1", timestamp: {} }] : [],
-      cursor: "c1",
-      nextPageToken: NEXT[pageToken] ?? "",
-    }),
-  });
-  expect(found).toEqual([expect.stringMatching(/^FAIL .* so named alarms wait/)]);
-});
 
 test("a retry names the skipped keys of all pages, and counts the other alarms", async () => {
   const retryAlarms: Methods["retryAlarms"] = ({ after }) => ({
@@ -147,7 +113,7 @@ test("a retry names the skipped keys of all pages, and counts the other alarms",
 
 test("doctor warns of an alarm whose name the service no longer declares", async () => {
   const error = "the service has no alarm of this name";
-  const found = await findings([], {
+  const found = await findings({
     alarmCounts: () => ({ prefixes: [{ prefix: "orders/", pending: 1, retrying: 1 }] }),
     alarms: () => ({ alarms: [{ key: "orders/1", name: "old", retrying: true, time: {}, error }] }),
   });
@@ -156,8 +122,7 @@ test("doctor warns of an alarm whose name the service no longer declares", async
   );
 });
 
-test("doctor says nothing of alarms without state prefixes, or at an older node", async () => {
-  const members = [member("a:1", "0.5.0")];
-  expect(await findings(members, { statePrefixes: () => ({}) })).toEqual([]);
-  expect(await findings(members, { statePrefixes: refuse })).toEqual([]);
+test("doctor says nothing of alarms without state prefixes, or at a node without a log", async () => {
+  expect(await findings({ statePrefixes: () => ({}) })).toEqual([]);
+  expect(await findings({ statePrefixes: refuse })).toEqual([]);
 });

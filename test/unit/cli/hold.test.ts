@@ -4,11 +4,12 @@ import { join } from "node:path";
 import type { CliContext } from "../../../src/cli/context.ts";
 import { runProgram } from "../../../src/cli/program.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { fakeLock, TOKEN } from "../../kit/http/fake-lock.ts";
+import { FakeLock, TOKEN } from "../../kit/http/fake-lock.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { systemClock } from "../../../src/runtime/system.ts";
 import { cliKit } from "../../kit/cli/cli-kit.ts";
 import { isAlive, testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
-import { withServer } from "./server-kit.ts";
 
 let folder = "";
 beforeEach(async () => {
@@ -20,11 +21,11 @@ const ALWAYS = () => 60_000;
 /** `hedgerow lock jobs -- COMMAND` against a node whose lock is a fake. */
 function hold(
   command: readonly string[],
-  { lock }: Pick<ReturnType<typeof fakeLock>, "lock"> = fakeLock(ALWAYS),
+  lock: FakeLock = new FakeLock(ALWAYS),
   replaced: Partial<CliContext> = {},
 ) {
   const kit = cliKit([], { PATH: process.env.PATH });
-  const code = withServer({ lock }, (url) => {
+  const code = lock.serve((url) => {
     const argv = ["lock", "jobs", "--server", url, "--", ...command];
     return runProgram({ ...kit.context, ...replaced, argv });
   });
@@ -40,9 +41,9 @@ test.each([
 ])(
   "the command %j: its exit code %i is returned, and the claim is released",
   async (script, expected) => {
-    const fake = fakeLock(ALWAYS);
+    const fake = new FakeLock(ALWAYS);
     const { code, kit } = hold(sh(script), fake);
-    expect([await code, kit.written.stderr, fake.state.released]).toEqual([expected, "", 1]);
+    expect([await code, kit.written.stderr, fake.counts.releases]).toEqual([expected, "", 1]);
   },
 );
 
@@ -69,15 +70,15 @@ test.each([
 ])("%s: one line names the fix, and the claim is released", async (_, mode, expected, fix) => {
   const path = join(folder, "command");
   if (mode !== null) await writeFile(path, "echo hi\n", { mode });
-  const fake = fakeLock(ALWAYS);
+  const fake = new FakeLock(ALWAYS);
   const { code, kit } = hold([path], fake);
-  expect([await code, fake.state.released]).toEqual([expected, 1]);
+  expect([await code, fake.counts.releases]).toEqual([expected, 1]);
   expect(kit.written.stderr).toBe(`hedgerow lock: ${path}: ${fix}\n`);
 });
 
 test("a lost claim: the command gets SIGTERM, one line names the reason, exit code 125", async () => {
   const path = join(folder, "terminated");
-  const fake = fakeLock(ALWAYS);
+  const fake = new FakeLock(() => 20_000); // the next renewal finds the loss
   const script = `trap 'echo got > ${path}; exit 0' TERM; touch ${path}.started; while :; do sleep 0.01; done`;
   const { code, kit } = hold(sh(script), fake);
   await until("the command runs", () => Bun.file(`${path}.started`).exists());
@@ -92,14 +93,14 @@ test("a lost claim: the command gets SIGTERM, one line names the reason, exit co
 test("a claim that is not renewed in time is lost; a renewed one continues", async () => {
   const path = join(folder, "started");
   let over = Infinity;
-  const expiring = fakeLock(() => Math.max(0, Math.min(3_000, over - performance.now())));
+  const expiring = new FakeLock(() => Math.max(0, Math.min(3_000, over - performance.now())));
   const lost = hold(sh(`touch ${path}; exec sleep 600`), expiring);
   await until("the command runs", () => Bun.file(path).exists());
   over = performance.now() + 3_000;
   expect(await lost.code).toBe(125);
   expect(performance.now()).toBeGreaterThan(over - 50);
   expect(lost.kit.written.stderr).toContain("lost, SIGTERM to the command");
-  const renewed = fakeLock(() => 3_000);
+  const renewed = new FakeLock(() => 3_000);
   expect(await hold(["sleep", "4"], renewed).code).toBe(0);
 });
 
@@ -108,7 +109,7 @@ test("after SIGTERM the claim lasts until the command's child processes have end
   const path = join(folder, "worker");
   // The outer shell dies at once. Its child finishes its work first.
   const worker = `trap 'sleep 0.5; echo done > ${path}; exit' TERM; echo ready > ${path}; while :; do sleep 0.01; done`;
-  const { code } = hold(sh(`sh -c "${worker}" 2>/dev/null & wait`), fakeLock(ALWAYS), {
+  const { code } = hold(sh(`sh -c "${worker}" 2>/dev/null & wait`), new FakeLock(ALWAYS), {
     takeSignals: (taker) => {
       take = taker;
       return () => {};
@@ -121,7 +122,7 @@ test("after SIGTERM the claim lasts until the command's child processes have end
 
 test("child processes of the command end with it when the claim is lost", async () => {
   const path = join(folder, "child");
-  const fake = fakeLock(ALWAYS);
+  const fake = new FakeLock(ALWAYS);
   // The shell waits for its child, and dies before it: the child ignores SIGTERM.
   const child = `trap '' TERM; echo $$ > ${path}; exec sleep 60`;
   const { code } = hold(sh(`sh -c "${child.replaceAll("$", "\\$")}" & wait`), fake, {
@@ -150,7 +151,7 @@ test("a running command and its child processes get the signals", async () => {
   const path = join(folder, "signalled");
   const inner = `trap 'echo inner > ${path}.inner; exit' HUP; touch ${path}.ready; while :; do sleep 0.01; done`;
   const script = `trap 'echo hup > ${path}' HUP; trap 'exit 5' USR1; sh -c "${inner}" & while :; do sleep 0.01; done`;
-  const { code } = hold(sh(script), fakeLock(ALWAYS), {
+  const { code } = hold(sh(script), new FakeLock(ALWAYS), {
     takeSignals: (taker) => {
       take = taker;
       return () => {
@@ -174,59 +175,50 @@ test.each([
 ] as const)(
   "%s before the grant: exit code %i, and the command is not run",
   async (name, expected) => {
-    const { lock, calls, state } = fakeLock(ALWAYS);
-    const waiting = (jobs: string): ReturnType<typeof lock> => ({
-      ...lock(jobs),
-      acquire: (call) =>
-        new Promise((_, reject) => {
-          call?.signal?.addEventListener("abort", () => reject(call.signal?.reason as Error));
-        }),
-    });
+    const waiting = new FakeLock(ALWAYS, ({ signal }) => sleep(systemClock(), 600_000, signal));
     const path = join(folder, "must-not-run");
     const stop = new AbortController();
     const stopped = { stop: stop.signal, stoppedBy: () => name };
-    const { code, kit } = hold(["touch", path], { lock: waiting }, stopped);
-    await until("the call waits", () => calls.length > 0);
+    const { code, kit } = hold(["touch", path], waiting, stopped);
+    await until("the call waits", () => waiting.counts.acquisitions > 0);
     stop.abort();
     expect(await code).toBe(expected);
     expect(kit.written.stderr).toBe(`hedgerow lock: ${name}: the command was not run\n`);
-    expect([state.released, await Bun.file(path).exists()]).toEqual([0, false]);
+    expect([waiting.counts.releases, await Bun.file(path).exists()]).toEqual([0, false]);
   },
 );
 
-test.each([
-  ["taken", "taken"],
-  ["timeout", "not_acquired"],
-] as const)(
+test.each(["taken", "not_acquired"] as const)(
   "another caller holds the claim (%s): exit code 124, and the command is not run",
-  async (error, shown) => {
-    const { lock } = fakeLock(ALWAYS);
+  async (error) => {
     const refuse = () => Promise.reject(new HedgerowError(error, "the lock is held"));
-    const held = (name: string) => ({ ...lock(name), acquire: refuse, tryAcquire: refuse });
     const path = join(folder, "must-not-run");
-    const { code, kit } = hold(["touch", path], { lock: held });
-    expect([await code, await Bun.file(path).exists()]).toEqual([124, false]);
-    expect(kit.written.stderr).toBe(`hedgerow lock: the lock is held (${shown})\n`);
+    const { context, written } = cliKit([], { PATH: process.env.PATH });
+    const code = await new FakeLock(ALWAYS, refuse).serve((url) => {
+      const argv = ["lock", "jobs", "--server", url, "--wait", "0s", "--", "touch", path];
+      return runProgram({ ...context, argv });
+    });
+    expect([code, await Bun.file(path).exists()]).toEqual([124, false]);
+    expect(written.stderr).toBe(`hedgerow lock: the lock is held (${error})\n`);
   },
 );
 
 test("with several servers the first usable one grants the claim, and without one nothing is run", async () => {
-  const stopping = fakeLock(ALWAYS);
   const refuse = () => Promise.reject(new HedgerowError("stopped", "the node is stopping"));
-  const lock = (name: string) => ({ ...stopping.lock(name), acquire: refuse });
-  const good = fakeLock(ALWAYS);
+  const stopping = new FakeLock(ALWAYS, refuse);
+  const good = new FakeLock(ALWAYS);
   const kit = cliKit([], { PATH: process.env.PATH });
   const run = (...flags: string[]) => {
     const argv = ["lock", "jobs", ...flags, "--", "sh", "-c", "exit 3"];
     return runProgram({ ...kit.context, argv });
   };
-  await withServer({ lock }, (first) =>
-    withServer({ lock: good.lock }, async (second) => {
+  await stopping.serve((first) =>
+    good.serve(async (second) => {
       expect(await run("--server", `http://127.0.0.1:1,${first},${second}`)).toBe(3);
     }),
   );
   expect(kit.written.stderr).toBe("");
-  expect([stopping.calls.length, good.state.released]).toEqual([1, 1]);
+  expect([stopping.counts.acquisitions, good.counts.acquisitions]).toEqual([1, 1]);
 
   expect(await run("--server", "http://127.0.0.1:1", "--wait", "0s")).toBe(1);
   expect(kit.written.stderr).toStartWith("hedgerow lock: no server answers at http://127.0.0.1:1:");

@@ -1,11 +1,10 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { missingTools } from "../../kit/root.ts";
-import { fakeLock } from "../../kit/http/fake-lock.ts";
+import { FakeLock } from "../../kit/http/fake-lock.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { conclusively, expectWithin, markTimed, Stopwatch } from "../../kit/real-time.ts";
-import { withServer } from "./server-kit.ts";
 
 const missing = missingTools("unshare");
 if (missing !== null) process.stderr.write(`SKIPPED: hedgerow lock as process 1: ${missing}\n`);
@@ -32,12 +31,13 @@ markTimed(() => {
     "process 1 loses the lock while its command has a child: both end at once",
     () =>
       conclusively(async () => {
-        const fake = fakeLock(() => 60_000);
-        await withServer({ lock: fake.lock }, async (url) => {
+        const fake = new FakeLock(() => 20_000);
+        await fake.serve(async (url) => {
           const { container, lines } = await lockAsProcessOne(url, "sleep 60 & echo runs; wait");
           await lines.next();
-          const stopwatch = new Stopwatch();
           fake.lost.abort(new HedgerowError("claim_lost", "gone"));
+          await until("a renewal finds the loss", () => fake.counts.refusedRenewals > 0);
+          const stopwatch = new Stopwatch();
           expect(await container.exited).toBe(125);
           expectWithin("the end", stopwatch.read(), 2_000);
         });
@@ -48,8 +48,8 @@ markTimed(() => {
 test.skipIf(missing !== null)(
   "process 1 runs a command that leaves children: none stays a zombie",
   async () => {
-    const fake = fakeLock(() => 60_000);
-    await withServer({ lock: fake.lock }, async (url) => {
+    const fake = new FakeLock(() => 60_000);
+    await fake.serve(async (url) => {
       const zombies = "grep -l '^State:.Z' /proc/[0-9]*/status 2>/dev/null | wc -l";
       const script = `(sleep 0.1 &) ; (setsid sleep 0.1 &) ; while sleep 0.1; do ${zombies}; done`;
       const { container, lines } = await lockAsProcessOne(url, script);

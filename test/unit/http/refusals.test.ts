@@ -133,21 +133,3 @@ test.each([
   const large = await errorOf(appKit(), method, type, framed(new Uint8Array(20_000_000)));
   expect(large?.code).toBe("too_large");
 });
-
-test.each(["HoldLock", "HoldSemaphore"])(
-  "if the wait of %s times out, its error says that nothing was done",
-  async (method) => {
-    const acquire = () => Promise.reject(new HedgerowError("timeout", "others hold it"));
-    const claim = () => ({ name: "jobs", limit: 1, acquire, tryAcquire: acquire });
-    const kit = appKit({ lock: claim, semaphore: claim });
-    const request = envelope(Buffer.from('{"name": "jobs", "wait": "0.01s"}'));
-    const init = { method: "POST", headers: { "content-type": "application/connect+json" } };
-    const response = await kit.ask(`${SERVICE}/${method}`, { ...init, body: request });
-    const { error } = JSON.parse((await response.text()).slice(5));
-    // Released clients know only the first code, which is that of a timeout.
-    expect([error.code, error.details[0].debug.code]).toEqual([
-      "deadline_exceeded",
-      "not_acquired",
-    ]);
-  },
-);

@@ -5,7 +5,7 @@ import { StreamTerminator } from "../../../src/http/stream-terminator.ts";
 import { changingTokens } from "../../kit/http/changing-tokens.ts";
 
 const WATCH = "/hedgerow.v1.HedgerowService/WatchLog";
-const HOLD = "/hedgerow.v1.HedgerowService/HoldLock";
+const STREAM = "/hedgerow.v1.HedgerowService/StreamToLeader";
 const HEALTH = "/grpc.health.v1.Health/Watch";
 
 const call = (path: string, token: string) => ({ path, authorization: `Bearer ${token}` });
@@ -15,16 +15,16 @@ const codeOf = ({ reason }: AbortSignal) =>
 test("a stream ends only when its token loses the necessary permission", () => {
   const { tokens, list } = changingTokens();
   const ends = new StreamTerminator(tokens);
-  const [watch, hold, health] = [WATCH, HOLD, HEALTH].map((path) =>
+  const [watch, stream, health] = [WATCH, STREAM, HEALTH].map((path) =>
     ends.signalFor(call(path, "a")),
   );
   expect(ends.signalFor(call(WATCH, "a"))).toBe(watch as AbortSignal);
   const b = { token: "b", permission: "read" } as const;
   list([{ token: "a", permission: "write" }, b]);
   const other = ends.signalFor(call(WATCH, "b"));
-  expect([watch, hold, health].map((signal) => signal?.aborted)).toEqual([false, false, false]);
+  expect([watch, stream, health].map((signal) => signal?.aborted)).toEqual([false, false, false]);
   list([{ token: "a", permission: "read" }, b]);
-  expect(codeOf(hold as AbortSignal)).toBe(Code.PermissionDenied);
+  expect(codeOf(stream as AbortSignal)).toBe(Code.PermissionDenied);
   expect(watch?.aborted).toBe(false);
   list([b]);
   expect(codeOf(watch as AbortSignal)).toBe(Code.Unauthenticated);
@@ -40,7 +40,7 @@ test("at a stop all streams end, and token changes are no longer followed", () =
     const watch = ends.signalFor(call(WATCH, "a"));
     ends.stop();
     expect(codeOf(watch)).toBe(Code.Unavailable);
-    expect(codeOf(ends.signalFor(call(HOLD, "a")))).toBe(Code.Unavailable);
+    expect(codeOf(ends.signalFor(call(STREAM, "a")))).toBe(Code.Unavailable);
   }
   expect(followers.size).toBe(0);
 });
@@ -49,7 +49,7 @@ test("a dismissal spares only the streams of live attachments, even if others ha
   for (const tokens of [changingTokens().tokens, null]) {
     const dismissal = new Dismissal((id) => id === "live");
     const ends = new StreamTerminator(tokens, dismissal);
-    const open = () => ["live", "ended", null].map((id) => ends.signalFor(call(HOLD, "a"), id));
+    const open = () => ["live", "ended", null].map((id) => ends.signalFor(call(STREAM, "a"), id));
     const before = open();
     dismissal.begin();
     const after = open();

@@ -30,7 +30,7 @@ type Handler = PeerHandler<typeof method.input, typeof method.output>;
 /** A forwarder with a listener for peers. It forwards SendToOwner by its key, since both messages have bytes. */
 function member(
   handle: Handler = async ({ data }) => ({ data }),
-  { isOlder = false, checkServing = () => {} } = {},
+  { checkServing = () => {} } = {},
 ) {
   const port = freePort();
   const self = `127.0.0.1:${port}`;
@@ -41,13 +41,12 @@ function member(
   const list = { clock: runtime.clock, others: () => others, livenessAt, checkServing };
   const forwarder = new CallForwarder({ self, peers, random: runtime.random, ...list });
   const route = forwarder.route({ method, noun: "thing", idOf: ({ key }) => key, handle });
-  const routes = isOlder ? [] : forwarder.routes;
   const listener = startPeerListener({
     ...shared,
     runtime,
     host: "127.0.0.1",
     port,
-    routes,
+    routes: forwarder.routes,
     tls: null,
   });
   atEnd(async () => {
@@ -158,13 +157,11 @@ test("a suspect or dead node has crashed if no process listens there, and is una
   expect(error.message).toContain("none survives a crash");
 });
 
-test("a member that stops or does not listen is unavailable, and an older release has none of the ids", async () => {
+test("a member that stops or does not listen is unavailable", async () => {
   const stopping = member(() => Promise.reject(new HedgerowError("stopped", "stopping")));
   await expectCode(entryTo(stopping).call(stopping.id), "unavailable");
   const self = `127.0.0.1:${freePort()}`;
   await expectCode(entryTo({ self }).call(`x@${self}`), "unavailable");
-  const older = member(undefined, { isOlder: true });
-  await expectCode(entryTo(older).call(older.id), "not_found");
 });
 
 test("a forwarded call is not forwarded again", async () => {

@@ -3,11 +3,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import { CommitRequestSchema, CommitResponseSchema } from "../../../src/gen/hedgerow/v1/log_pb.ts";
-import {
-  AppendRequestSchema,
-  BatchReplySchema,
-  DeliverRequestSchema,
-} from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { AppendRequestSchema, DeliverRequestSchema } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call.ts";
 import { PlainCodec } from "../../../src/rpc/plain-codec.ts";
 import { decode, encode } from "../../../src/rpc/codec.ts";
@@ -36,7 +32,6 @@ const failure = some({ index: number, key: text });
 const MESSAGES: [DescMessage, fc.Arbitrary<Record<string, unknown>>][] = [
   [DeliverRequestSchema, some({ data, id: text, attempt: number, from: text })],
   [AppendRequestSchema, some({ key: text, ifVersion: text, fenceToken: fc.bigInt(0n, 9n) })],
-  [BatchReplySchema, some({ outcome: fc.record({ case: fc.constant("message"), value: data }) })],
   [CommitRequestSchema, some({ id: fc.double(), writes: fc.array(write, { maxLength: 4 }) })],
   [CommitResponseSchema, some({ timestamps: fc.array(fc.double()), failures: fc.array(failure) })],
 ];

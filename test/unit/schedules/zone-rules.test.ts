@@ -35,8 +35,3 @@ test("a time that another node has run an hour early does not run again", () => 
   const { run, pollAt } = planAfter(TIME - HOUR_MS, TIME);
   expect([run, pollAt]).toEqual([null, TIME + DAY_MS]);
 });
-
-test("after a run the state keeps older releases from the same time an hour later", () => {
-  const { run, state } = planAfter(TIME - DAY_MS, TIME);
-  expect([run?.time, state.since]).toEqual([TIME, TIME + HOUR_MS]);
-});

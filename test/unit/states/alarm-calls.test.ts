@@ -24,7 +24,7 @@ test("when one commit stores many attempts, the event loop turns between handler
     alarmTimeoutMs: () => 60_000,
     run: async (request, context) => await paced.runStep(request, context, block),
   };
-  const versions = new StateVersions({ runner, members: () => [] });
+  const versions = new StateVersions(runner);
   const options = { runtime, runner, versions, logger: silentLogger, shutdown: signal, self: "" };
   const calls = new AlarmCalls({
     ...options,

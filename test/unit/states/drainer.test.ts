@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { CUT_OFF_MS } from "../../../src/states/inbox/drainer-link.ts";
 import { MAX_REMEMBERED_KEYS } from "../../../src/states/inbox/key-scheduler.ts";
 import { SILENCE_MS, SWEPT_KEYS } from "../../../src/states/inbox/named-keys.ts";
-import { STAND_IN_KEYS } from "../../../src/states/inbox/stand-in.ts";
 import { CAPACITY, InboxTwin, keyOf, keysOf, missingText, type Row, rowOf } from "./inbox-twin.ts";
 
 /** A multiple of 3 and 6, behind all other keys. */
@@ -151,16 +150,4 @@ test("the keys of a lost response are named again", async () => {
   await twin.pass(300);
   twin.cut.clear();
   expect(await twin.timeUntilDone(keyOf(1))).toBeLessThan(SILENCE_MS);
-  expect(twin.counts.requests, "the stand-in has not run the call").toBe(0);
-});
-
-test("the drainer sends each call to an older owner, and slowly if that owner cannot run them", async () => {
-  const twin = new InboxTwin({ older: [1] });
-  await twin.pass(2_000);
-  for (const n of [0, 1, 2]) expect(await twin.timeCall(keyOf(n))).toBeLessThan(500);
-  expect(twin.counts.requests).toBe(1);
-  twin.commit(keysOf(15_000), "mistyped");
-  await twin.pass(5_000);
-  expect(twin.counts.requests).toBeWithin(STAND_IN_KEYS, 6 * STAND_IN_KEYS);
-  expect(await twin.timeCall(keyOf(LAST + 1))).toBeLessThan(500);
 });

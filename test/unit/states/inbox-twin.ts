@@ -8,7 +8,6 @@ import { DrainerLink } from "../../../src/states/inbox/drainer-link.ts";
 import { KeyRunner } from "../../../src/states/inbox/key-runner.ts";
 import { type KeyRequest, SILENCE_MS } from "../../../src/states/inbox/named-keys.ts";
 import { causeOf, PROBE_EVERY_MS, RestingCalls } from "../../../src/states/inbox/resting-calls.ts";
-import { standIn } from "../../../src/states/inbox/stand-in.ts";
 import type { InboxStore } from "../../../src/store/inbox-ports.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
@@ -29,8 +28,6 @@ export interface Row {
 export interface TwinOptions {
   /** Default 3. A key belongs to the owner whose number is the key's number modulo this one. */
   readonly owners?: number;
-  /** Owners of 0.10.0, which take no keys. */
-  readonly older?: readonly number[];
   /** Default 100. */
   readonly handlerMs?: number;
   /** Milliseconds that a response of the drainer travels. Default 0. */
@@ -57,7 +54,7 @@ export class InboxTwin {
   readonly cut = new Set<number>();
   /** Owners whose handlers do not end. */
   readonly hung = new Set<number>();
-  readonly counts = { checks: 0, polls: 0, pages: 0, tries: 0, requests: 0, errors: 0, running: 0 };
+  readonly counts = { checks: 0, polls: 0, pages: 0, tries: 0, errors: 0, running: 0 };
   /** Number of the owners' requests to the drainer. */
   keyRequests = 0;
   readonly runners: KeyRunner[] = [];
@@ -89,15 +86,7 @@ export class InboxTwin {
       onError: () => this.counts.errors++,
     };
     this.drainer = new Drainer({ ...shared, onChange() {} });
-    const olderResting = new RestingCalls(shared.runtime);
-    const send = async (key: string) => {
-      this.counts.requests++;
-      if (this.cut.has(this.ownerOf(key))) await new Promise(() => {});
-      return await this.#attempt(key, olderResting);
-    };
-    standIn(this.drainer, { ...shared, sender: { send } });
     for (let owner = 0; owner < this.#owners; owner++) {
-      if (options.older?.includes(owner)) continue;
       const resting = new RestingCalls(shared.runtime);
       const runner = new KeyRunner({
         ...shared,

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/claims.proto.
  */
 export const file_hedgerow_v1_claims: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSLIAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgSFAoHd2FpdF9pZBgIIAEoCUgAiAEBQgoKCF93YWl0X2lkIoICChVBY3F1aXJlUGVybWl0UmVzcG9uc2USOwoHb3V0Y29tZRgBIAEoDjIqLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXNwb25zZS5PdXRjb21lEg0KBWxpbWl0GAIgASgNEhAKCGxlYXNlX21zGAMgASgNIooBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX0FDUVVJUkVEEAESEwoPT1VUQ09NRV9XQUlUSU5HEAISEAoMT1VUQ09NRV9GVUxMEAMSEAoMT1VUQ09NRV9IRUxEEAQSFwoTT1VUQ09NRV9PVEhFUl9MSU1JVBAFIlsKE0F3YWl0UGVybWl0c1JlcXVlc3QSDgoGaG9sZGVyGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgEEg4KBmdyYW50cxgDIAMoCRIPCgd3YWl0X21zGAQgASgNIksKFEF3YWl0UGVybWl0c1Jlc3BvbnNlEhAKCGFjcXVpcmVkGAEgAygJEg8KB3Vua25vd24YAiADKAkSEAoIbGVhc2VfbXMYAyABKA0igQEKFFJlbGVhc2VQZXJtaXRSZXF1ZXN0EicKBWNsYWltGAEgASgLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoMd2l0aGRyYXduX2J5GAIgASgJEhkKDG5leHRfd2FpdF9pZBgDIAEoCUgAiAEBQg8KDV9uZXh0X3dhaXRfaWQiFwoVUmVsZWFzZVBlcm1pdFJlc3BvbnNlImEKE1JlbmV3UGVybWl0c1JlcXVlc3QSKAoGY2xhaW1zGAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoHcmVhZF9tcxgCIAEoDUgAiAEBQgoKCF9yZWFkX21zInoKFFJlbmV3UGVybWl0c1Jlc3BvbnNlEiYKBGxvc3QYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRIQCghsZWFzZV9tcxgCIAEoDRIoCgZ1bnJlYWQYAyADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSKLAQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJEhoKDXJlbGVhc2VfZ3JhbnQYAyABKAlIAIgBARIXCgpyZWxlYXNlX2lkGAQgASgJSAGIAQFCEAoOX3JlbGVhc2VfZ3JhbnRCDQoLX3JlbGVhc2VfaWQiRgoSRmluZFBlcm1pdFJlc3BvbnNlEg0KBWdyYW50GAEgASgJEg8KB3dhaXRpbmcYAiABKAgSEAoIcmVsZWFzZWQYAyABKAgiJgoWRm9yd2FyZEtlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIkMKF0ZvcndhcmRLZWVwSG9sZFJlc3BvbnNlEhgKC2hlbGRfZm9yX21zGAEgASgNSACIAQFCDgoMX2hlbGRfZm9yX21zIisKGEZvcndhcmRDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhsKGUZvcndhcmRDYW5jZWxXYWl0UmVzcG9uc2UikAEKEEF3YWl0TG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDgoGbWVtYmVyGAMgASgJEhEKCXdhaXRlZF9tcxgEIAEoDRIWCg5jYWxsZXJzX2JlaGluZBgFIAEoDRIUCgd3YWl0X2lkGAYgASgJSACIAQFCCgoIX3dhaXRfaWQiIgoRQXdhaXRMb2NrUmVzcG9uc2USDQoFYWhlYWQYASABKA0iVgoPTG9ja1Jlc2VydmF0aW9uEgwKBG5hbWUYASABKAkSDwoHd2FpdF9pZBgCIAEoCRIWCgl3YWl0ZWRfbXMYAyABKA1IAIgBAUIMCgpfd2FpdGVkX21zIl0KF1Jlc2VydmVQb3NpdGlvbnNSZXF1ZXN0EjIKDHJlc2VydmF0aW9ucxgBIAMoCzIcLmhlZGdlcm93LnYxLkxvY2tSZXNlcnZhdGlvbhIOCgZtZW1iZXIYAiABKAkiGgoYUmVzZXJ2ZVBvc2l0aW9uc1Jlc3BvbnNlIlIKEExlYXZlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSDgoGbWVtYmVyGAQgASgJIhMKEUxlYXZlTG9ja1Jlc3BvbnNlIkAKE0xvY2tSZWxlYXNlZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoBBIMCgR0b2xkGAMgASgJIhYKFExvY2tSZWxlYXNlZFJlc3BvbnNlIkcKFExvY2tzUmVsZWFzZWRSZXF1ZXN0Ei8KBWxvY2tzGAEgAygLMiAuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVxdWVzdCIXChVMb2Nrc1JlbGVhc2VkUmVzcG9uc2UiJgoVRmluZExvY2tRdWV1ZXNSZXF1ZXN0Eg0KBW5hbWVzGAEgAygJIicKFkZpbmRMb2NrUXVldWVzUmVzcG9uc2USDQoFbmFtZXMYASADKAkiUQoPTG9ja05leHRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAQSEQoJY29udGVuZGVyGAMgASgJEg4KBm1lbWJlchgEIAEoCSISChBMb2NrTmV4dFJlc3BvbnNlIkEKD0xvY2tUdXJuUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBCIjChBMb2NrVHVyblJlc3BvbnNlEg8KB3dhaXRpbmcYASABKAgiQQoPUGFzc0xvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEIiEKEFBhc3NMb2NrUmVzcG9uc2USDQoFdGFrZW4YASABKAgiowEKE0F3YWl0Q29tbWl0c1JlcXVlc3QSDAoEa2V5cxgBIAMoCRINCgVzaW5jZRgCIAEoBBINCgV0b2tlbhgDIAEoBBIPCgd3YWl0X21zGAQgASgNEhAKCHByZWZpeGVzGAUgAygJEhAKCGFsbF9rZXlzGAYgASgIEhMKC2ZpbHRlcl9iaXRzGAcgASgMEhYKDmZpbHRlcl9sZW5ndGhzGAggAygNIpcBChRBd2FpdENvbW1pdHNSZXNwb25zZRIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEhAKCHByZWZpeGVzGAQgAygJEhYKDmtub3dzX3ByZWZpeGVzGAUgASgIEg8KB2FueV9rZXkYBiABKAgSGAoQcmVwb3J0c19hbGxfa2V5cxgHIAEoCCI1ChRSZXBvcnRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg8KB2FueV9rZXkYAiABKAgiFwoVUmVwb3J0Q29tbWl0c1Jlc3BvbnNlIj4KGkZvcndhcmRSZXZva2VQZXJtaXRSZXF1ZXN0EhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCSJRChtGb3J3YXJkUmV2b2tlUGVybWl0UmVzcG9uc2USMgoHcmV2b2tlZBgBIAEoCzIhLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlIiEKEUxpc3RDbGFpbXNSZXF1ZXN0EgwKBG5hbWUYASABKAkiQQoSTGlzdENsYWltc1Jlc3BvbnNlEisKBmNsYWltcxgBIAEoCzIbLmhlZGdlcm93LnYxLkNsYWltc1Jlc3BvbnNlIjQKE1dha2VTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIPCgdkZWxldGVkGAIgASgIIigKFFdha2VTY2hlZHVsZVJlc3BvbnNlEhAKCGRlY2xhcmVkGAEgASgIIkcKFkZpbmREZWNsYXJhdGlvblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCSI5ChdGaW5kRGVjbGFyYXRpb25SZXNwb25zZRITCgZhZ2VfbXMYASABKAFIAIgBAUIJCgdfYWdlX21zIkYKFU1lYXN1cmVBYnNlbmNlUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJIisKFk1lYXN1cmVBYnNlbmNlUmVzcG9uc2USEQoJYWJzZW50X21zGAEgASgBIkEKEEZvbGxvd1J1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCRIQCghmb2xsb3dlchgDIAEoCSIkChFGb2xsb3dSdW5SZXNwb25zZRIPCgd3YWl0X21zGAEgASgNMpUQCgxDbGFpbVNlcnZpY2USVgoNQWNxdWlyZVBlcm1pdBIhLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlElMKDEF3YWl0UGVybWl0cxIgLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bd2FpdFBlcm1pdHNSZXNwb25zZRJWCg1SZWxlYXNlUGVybWl0EiEuaGVkZ2Vyb3cudjEuUmVsZWFzZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVzcG9uc2USUwoMUmVuZXdQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlbmV3UGVybWl0c1Jlc3BvbnNlEk0KCkZpbmRQZXJtaXQSHi5oZWRnZXJvdy52MS5GaW5kUGVybWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXNwb25zZRJcCg9Gb3J3YXJkS2VlcEhvbGQSIy5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuRm9yd2FyZEtlZXBIb2xkUmVzcG9uc2USYgoRRm9yd2FyZENhbmNlbFdhaXQSJS5oZWRnZXJvdy52MS5Gb3J3YXJkQ2FuY2VsV2FpdFJlcXVlc3QaJi5oZWRnZXJvdy52MS5Gb3J3YXJkQ2FuY2VsV2FpdFJlc3BvbnNlEkoKCUF3YWl0TG9jaxIdLmhlZGdlcm93LnYxLkF3YWl0TG9ja1JlcXVlc3QaHi5oZWRnZXJvdy52MS5Bd2FpdExvY2tSZXNwb25zZRJfChBSZXNlcnZlUG9zaXRpb25zEiQuaGVkZ2Vyb3cudjEuUmVzZXJ2ZVBvc2l0aW9uc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5SZXNlcnZlUG9zaXRpb25zUmVzcG9uc2USSgoJTGVhdmVMb2NrEh0uaGVkZ2Vyb3cudjEuTGVhdmVMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkxlYXZlTG9ja1Jlc3BvbnNlElMKDExvY2tSZWxlYXNlZBIgLmhlZGdlcm93LnYxLkxvY2tSZWxlYXNlZFJlcXVlc3QaIS5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXNwb25zZRJWCg1Mb2Nrc1JlbGVhc2VkEiEuaGVkZ2Vyb3cudjEuTG9ja3NSZWxlYXNlZFJlcXVlc3QaIi5oZWRnZXJvdy52MS5Mb2Nrc1JlbGVhc2VkUmVzcG9uc2USWQoORmluZExvY2tRdWV1ZXMSIi5oZWRnZXJvdy52MS5GaW5kTG9ja1F1ZXVlc1JlcXVlc3QaIy5oZWRnZXJvdy52MS5GaW5kTG9ja1F1ZXVlc1Jlc3BvbnNlEkcKCExvY2tOZXh0EhwuaGVkZ2Vyb3cudjEuTG9ja05leHRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuTG9ja05leHRSZXNwb25zZRJHCghMb2NrVHVybhIcLmhlZGdlcm93LnYxLkxvY2tUdXJuUmVxdWVzdBodLmhlZGdlcm93LnYxLkxvY2tUdXJuUmVzcG9uc2USRwoIUGFzc0xvY2sSHC5oZWRnZXJvdy52MS5QYXNzTG9ja1JlcXVlc3QaHS5oZWRnZXJvdy52MS5QYXNzTG9ja1Jlc3BvbnNlElMKDEF3YWl0Q29tbWl0cxIgLmhlZGdlcm93LnYxLkF3YWl0Q29tbWl0c1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXNwb25zZRJWCg1SZXBvcnRDb21taXRzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0Q29tbWl0c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnRDb21taXRzUmVzcG9uc2USTQoKTGlzdENsYWltcxIeLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuTGlzdENsYWltc1Jlc3BvbnNlEmgKE0ZvcndhcmRSZXZva2VQZXJtaXQSJy5oZWRnZXJvdy52MS5Gb3J3YXJkUmV2b2tlUGVybWl0UmVxdWVzdBooLmhlZGdlcm93LnYxLkZvcndhcmRSZXZva2VQZXJtaXRSZXNwb25zZRJTCgxXYWtlU2NoZWR1bGUSIC5oZWRnZXJvdy52MS5XYWtlU2NoZWR1bGVSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2FrZVNjaGVkdWxlUmVzcG9uc2USSgoJRm9sbG93UnVuEh0uaGVkZ2Vyb3cudjEuRm9sbG93UnVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZvbGxvd1J1blJlc3BvbnNlElwKD0ZpbmREZWNsYXJhdGlvbhIjLmhlZGdlcm93LnYxLkZpbmREZWNsYXJhdGlvblJlcXVlc3QaJC5oZWRnZXJvdy52MS5GaW5kRGVjbGFyYXRpb25SZXNwb25zZRJZCg5NZWFzdXJlQWJzZW5jZRIiLmhlZGdlcm93LnYxLk1lYXN1cmVBYnNlbmNlUmVxdWVzdBojLmhlZGdlcm93LnYxLk1lYXN1cmVBYnNlbmNlUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSLIAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgSFAoHd2FpdF9pZBgIIAEoCUgAiAEBQgoKCF93YWl0X2lkIoICChVBY3F1aXJlUGVybWl0UmVzcG9uc2USOwoHb3V0Y29tZRgBIAEoDjIqLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXNwb25zZS5PdXRjb21lEg0KBWxpbWl0GAIgASgNEhAKCGxlYXNlX21zGAMgASgNIooBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX0FDUVVJUkVEEAESEwoPT1VUQ09NRV9XQUlUSU5HEAISEAoMT1VUQ09NRV9GVUxMEAMSEAoMT1VUQ09NRV9IRUxEEAQSFwoTT1VUQ09NRV9PVEhFUl9MSU1JVBAFIlsKE0F3YWl0UGVybWl0c1JlcXVlc3QSDgoGaG9sZGVyGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgEEg4KBmdyYW50cxgDIAMoCRIPCgd3YWl0X21zGAQgASgNIksKFEF3YWl0UGVybWl0c1Jlc3BvbnNlEhAKCGFjcXVpcmVkGAEgAygJEg8KB3Vua25vd24YAiADKAkSEAoIbGVhc2VfbXMYAyABKA0igQEKFFJlbGVhc2VQZXJtaXRSZXF1ZXN0EicKBWNsYWltGAEgASgLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoMd2l0aGRyYXduX2J5GAIgASgJEhkKDG5leHRfd2FpdF9pZBgDIAEoCUgAiAEBQg8KDV9uZXh0X3dhaXRfaWQiFwoVUmVsZWFzZVBlcm1pdFJlc3BvbnNlImEKE1JlbmV3UGVybWl0c1JlcXVlc3QSKAoGY2xhaW1zGAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SFAoHcmVhZF9tcxgCIAEoDUgAiAEBQgoKCF9yZWFkX21zInoKFFJlbmV3UGVybWl0c1Jlc3BvbnNlEiYKBGxvc3QYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRIQCghsZWFzZV9tcxgCIAEoDRIoCgZ1bnJlYWQYAyADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSKLAQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJEhoKDXJlbGVhc2VfZ3JhbnQYAyABKAlIAIgBARIXCgpyZWxlYXNlX2lkGAQgASgJSAGIAQFCEAoOX3JlbGVhc2VfZ3JhbnRCDQoLX3JlbGVhc2VfaWQiRgoSRmluZFBlcm1pdFJlc3BvbnNlEg0KBWdyYW50GAEgASgJEg8KB3dhaXRpbmcYAiABKAgSEAoIcmVsZWFzZWQYAyABKAgiKwoYRm9yd2FyZENhbmNlbFdhaXRSZXF1ZXN0Eg8KB3dhaXRfaWQYASABKAkiGwoZRm9yd2FyZENhbmNlbFdhaXRSZXNwb25zZSKQAQoQQXdhaXRMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRIOCgZtZW1iZXIYAyABKAkSEQoJd2FpdGVkX21zGAQgASgNEhYKDmNhbGxlcnNfYmVoaW5kGAUgASgNEhQKB3dhaXRfaWQYBiABKAlIAIgBAUIKCghfd2FpdF9pZCIiChFBd2FpdExvY2tSZXNwb25zZRINCgVhaGVhZBgBIAEoDSJWCg9Mb2NrUmVzZXJ2YXRpb24SDAoEbmFtZRgBIAEoCRIPCgd3YWl0X2lkGAIgASgJEhYKCXdhaXRlZF9tcxgDIAEoDUgAiAEBQgwKCl93YWl0ZWRfbXMiXQoXUmVzZXJ2ZVBvc2l0aW9uc1JlcXVlc3QSMgoMcmVzZXJ2YXRpb25zGAEgAygLMhwuaGVkZ2Vyb3cudjEuTG9ja1Jlc2VydmF0aW9uEg4KBm1lbWJlchgCIAEoCSIaChhSZXNlcnZlUG9zaXRpb25zUmVzcG9uc2UiUgoQTGVhdmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIOCgZtZW1iZXIYBCABKAkiEwoRTGVhdmVMb2NrUmVzcG9uc2UiQAoTTG9ja1JlbGVhc2VkUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEgwKBHRvbGQYAyABKAkiFgoUTG9ja1JlbGVhc2VkUmVzcG9uc2UiRwoUTG9ja3NSZWxlYXNlZFJlcXVlc3QSLwoFbG9ja3MYASADKAsyIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0IhcKFUxvY2tzUmVsZWFzZWRSZXNwb25zZSImChVGaW5kTG9ja1F1ZXVlc1JlcXVlc3QSDQoFbmFtZXMYASADKAkiJwoWRmluZExvY2tRdWV1ZXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJRCg9Mb2NrTmV4dFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoBBIRCgljb250ZW5kZXIYAyABKAkSDgoGbWVtYmVyGAQgASgJIhIKEExvY2tOZXh0UmVzcG9uc2UiQQoPTG9ja1R1cm5SZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEIiMKEExvY2tUdXJuUmVzcG9uc2USDwoHd2FpdGluZxgBIAEoCCJBCg9QYXNzTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDQoFdG9rZW4YAyABKAQiIQoQUGFzc0xvY2tSZXNwb25zZRINCgV0YWtlbhgBIAEoCCKjAQoTQXdhaXRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEg8KB3dhaXRfbXMYBCABKA0SEAoIcHJlZml4ZXMYBSADKAkSEAoIYWxsX2tleXMYBiABKAgSEwoLZmlsdGVyX2JpdHMYByABKAwSFgoOZmlsdGVyX2xlbmd0aHMYCCADKA0ilwEKFEF3YWl0Q29tbWl0c1Jlc3BvbnNlEgwKBGtleXMYASADKAkSDQoFc2luY2UYAiABKAQSDQoFdG9rZW4YAyABKAQSEAoIcHJlZml4ZXMYBCADKAkSFgoOa25vd3NfcHJlZml4ZXMYBSABKAgSDwoHYW55X2tleRgGIAEoCBIYChByZXBvcnRzX2FsbF9rZXlzGAcgASgIIjUKFFJlcG9ydENvbW1pdHNSZXF1ZXN0EgwKBGtleXMYASADKAkSDwoHYW55X2tleRgCIAEoCCIXChVSZXBvcnRDb21taXRzUmVzcG9uc2UiPgoaRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIlEKG0ZvcndhcmRSZXZva2VQZXJtaXRSZXNwb25zZRIyCgdyZXZva2VkGAEgASgLMiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2UiIQoRTGlzdENsYWltc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSJBChJMaXN0Q2xhaW1zUmVzcG9uc2USKwoGY2xhaW1zGAEgASgLMhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2UiNAoTV2FrZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB2RlbGV0ZWQYAiABKAgiKAoUV2FrZVNjaGVkdWxlUmVzcG9uc2USEAoIZGVjbGFyZWQYASABKAgiRwoWRmluZERlY2xhcmF0aW9uUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJIjkKF0ZpbmREZWNsYXJhdGlvblJlc3BvbnNlEhMKBmFnZV9tcxgBIAEoAUgAiAEBQgkKB19hZ2VfbXMiRgoVTWVhc3VyZUFic2VuY2VSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkiKwoWTWVhc3VyZUFic2VuY2VSZXNwb25zZRIRCglhYnNlbnRfbXMYASABKAEiQQoQRm9sbG93UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEhAKCGZvbGxvd2VyGAMgASgJIiQKEUZvbGxvd1J1blJlc3BvbnNlEg8KB3dhaXRfbXMYASABKA0ytw8KDENsYWltU2VydmljZRJWCg1BY3F1aXJlUGVybWl0EiEuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVzcG9uc2USUwoMQXdhaXRQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1Jlc3BvbnNlElYKDVJlbGVhc2VQZXJtaXQSIS5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXNwb25zZRJTCgxSZW5ld1Blcm1pdHMSIC5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVzcG9uc2USTQoKRmluZFBlcm1pdBIeLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlc3BvbnNlEmIKEUZvcndhcmRDYW5jZWxXYWl0EiUuaGVkZ2Vyb3cudjEuRm9yd2FyZENhbmNlbFdhaXRSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRm9yd2FyZENhbmNlbFdhaXRSZXNwb25zZRJKCglBd2FpdExvY2sSHS5oZWRnZXJvdy52MS5Bd2FpdExvY2tSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVzcG9uc2USXwoQUmVzZXJ2ZVBvc2l0aW9ucxIkLmhlZGdlcm93LnYxLlJlc2VydmVQb3NpdGlvbnNSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVzZXJ2ZVBvc2l0aW9uc1Jlc3BvbnNlEkoKCUxlYXZlTG9jaxIdLmhlZGdlcm93LnYxLkxlYXZlTG9ja1JlcXVlc3QaHi5oZWRnZXJvdy52MS5MZWF2ZUxvY2tSZXNwb25zZRJTCgxMb2NrUmVsZWFzZWQSIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVzcG9uc2USVgoNTG9ja3NSZWxlYXNlZBIhLmhlZGdlcm93LnYxLkxvY2tzUmVsZWFzZWRSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9ja3NSZWxlYXNlZFJlc3BvbnNlElkKDkZpbmRMb2NrUXVldWVzEiIuaGVkZ2Vyb3cudjEuRmluZExvY2tRdWV1ZXNSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRmluZExvY2tRdWV1ZXNSZXNwb25zZRJHCghMb2NrTmV4dBIcLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVxdWVzdBodLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVzcG9uc2USRwoITG9ja1R1cm4SHC5oZWRnZXJvdy52MS5Mb2NrVHVyblJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrVHVyblJlc3BvbnNlEkcKCFBhc3NMb2NrEhwuaGVkZ2Vyb3cudjEuUGFzc0xvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUGFzc0xvY2tSZXNwb25zZRJTCgxBd2FpdENvbW1pdHMSIC5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVzcG9uc2USVgoNUmVwb3J0Q29tbWl0cxIhLmhlZGdlcm93LnYxLlJlcG9ydENvbW1pdHNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUmVwb3J0Q29tbWl0c1Jlc3BvbnNlEk0KCkxpc3RDbGFpbXMSHi5oZWRnZXJvdy52MS5MaXN0Q2xhaW1zUmVxdWVzdBofLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXNwb25zZRJoChNGb3J3YXJkUmV2b2tlUGVybWl0EicuaGVkZ2Vyb3cudjEuRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QaKC5oZWRnZXJvdy52MS5Gb3J3YXJkUmV2b2tlUGVybWl0UmVzcG9uc2USUwoMV2FrZVNjaGVkdWxlEiAuaGVkZ2Vyb3cudjEuV2FrZVNjaGVkdWxlUmVxdWVzdBohLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlc3BvbnNlEkoKCUZvbGxvd1J1bhIdLmhlZGdlcm93LnYxLkZvbGxvd1J1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5Gb2xsb3dSdW5SZXNwb25zZRJcCg9GaW5kRGVjbGFyYXRpb24SIy5oZWRnZXJvdy52MS5GaW5kRGVjbGFyYXRpb25SZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuRmluZERlY2xhcmF0aW9uUmVzcG9uc2USWQoOTWVhc3VyZUFic2VuY2USIi5oZWRnZXJvdy52MS5NZWFzdXJlQWJzZW5jZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5NZWFzdXJlQWJzZW5jZVJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 
 /**
  * A permit, as its holder identifies it.
@@ -99,7 +99,7 @@ export type AcquirePermitRequest = Message<"hedgerow.v1.AcquirePermitRequest"> &
   detached: boolean;
 
   /**
-   * The `wait_id` of a client's call. The caller gets the position that was reserved for it. Since 0.11.0.
+   * The `wait_id` of a client's call. The caller gets the position that was reserved for it.
    *
    * @generated from field: optional string wait_id = 8;
    */
@@ -180,8 +180,8 @@ export enum AcquirePermitResponse_Outcome {
   HELD = 4,
 
   /**
-   * A waiter must retry after a pause. Leaders of the early 0.1.0 send this outcome if the semaphore has another
-   * limit. Later leaders send it to a waiter whose owner has a revoked permit that still counts.
+   * A waiter must retry after a pause. The leader sends this outcome to a waiter whose owner has a revoked permit
+   * that still counts.
    *
    * @generated from enum value: OUTCOME_OTHER_LIMIT = 5;
    */
@@ -284,7 +284,7 @@ export type ReleasePermitRequest = Message<"hedgerow.v1.ReleasePermitRequest"> &
   withdrawnBy: string;
 
   /**
-   * With `withdrawn_by`: reserves the waiter's position for the client's call with this `wait_id`. Since 0.11.0.
+   * With `withdrawn_by`: reserves the waiter's position for the client's call with this `wait_id`.
    *
    * @generated from field: optional string next_wait_id = 3;
    */
@@ -323,8 +323,8 @@ export type RenewPermitsRequest = Message<"hedgerow.v1.RenewPermitsRequest"> & {
   claims: PermitClaim[];
 
   /**
-   * Maximum milliseconds for reading the rows of permits that the leader does not know. Unset, and at a leader before
-   * 0.10.0: the request waits for all reads, and fails with any of them.
+   * Maximum milliseconds for reading the rows of permits that the leader does not know. Unset: the request waits for
+   * all reads, and fails with any of them.
    *
    * @generated from field: optional uint32 read_ms = 2;
    */
@@ -386,7 +386,7 @@ export type FindPermitRequest = Message<"hedgerow.v1.FindPermitRequest"> & {
   owner: string;
 
   /**
-   * If the owner holds its permit with this grant, the leader also releases it. A leader before 0.8.0 does not.
+   * If the owner holds its permit with this grant, the leader also releases it.
    *
    * @generated from field: optional string release_grant = 3;
    */
@@ -441,45 +441,6 @@ export const FindPermitResponseSchema: GenMessage<FindPermitResponse> = /*@__PUR
   messageDesc(file_hedgerow_v1_claims, 10);
 
 /**
- * @generated from message hedgerow.v1.ForwardKeepHoldRequest
- */
-export type ForwardKeepHoldRequest = Message<"hedgerow.v1.ForwardKeepHoldRequest"> & {
-  /**
-   * The `hold` of the client's stream.
-   *
-   * @generated from field: string hold = 1;
-   */
-  hold: string;
-};
-
-/**
- * Describes the message hedgerow.v1.ForwardKeepHoldRequest.
- * Use `create(ForwardKeepHoldRequestSchema)` to create a new message.
- */
-export const ForwardKeepHoldRequestSchema: GenMessage<ForwardKeepHoldRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 11);
-
-/**
- * @generated from message hedgerow.v1.ForwardKeepHoldResponse
- */
-export type ForwardKeepHoldResponse = Message<"hedgerow.v1.ForwardKeepHoldResponse"> & {
-  /**
-   * Remaining lease of the client's lock or permit, counted from when the request was sent. Unset while the client
-   * still waits.
-   *
-   * @generated from field: optional uint32 held_for_ms = 1;
-   */
-  heldForMs?: number | undefined;
-};
-
-/**
- * Describes the message hedgerow.v1.ForwardKeepHoldResponse.
- * Use `create(ForwardKeepHoldResponseSchema)` to create a new message.
- */
-export const ForwardKeepHoldResponseSchema: GenMessage<ForwardKeepHoldResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 12);
-
-/**
  * @generated from message hedgerow.v1.ForwardCancelWaitRequest
  */
 export type ForwardCancelWaitRequest = Message<"hedgerow.v1.ForwardCancelWaitRequest"> & {
@@ -496,7 +457,7 @@ export type ForwardCancelWaitRequest = Message<"hedgerow.v1.ForwardCancelWaitReq
  * Use `create(ForwardCancelWaitRequestSchema)` to create a new message.
  */
 export const ForwardCancelWaitRequestSchema: GenMessage<ForwardCancelWaitRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 13);
+  messageDesc(file_hedgerow_v1_claims, 11);
 
 /**
  * @generated from message hedgerow.v1.ForwardCancelWaitResponse
@@ -509,7 +470,7 @@ export type ForwardCancelWaitResponse = Message<"hedgerow.v1.ForwardCancelWaitRe
  * Use `create(ForwardCancelWaitResponseSchema)` to create a new message.
  */
 export const ForwardCancelWaitResponseSchema: GenMessage<ForwardCancelWaitResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 14);
+  messageDesc(file_hedgerow_v1_claims, 12);
 
 /**
  * @generated from message hedgerow.v1.AwaitLockRequest
@@ -544,14 +505,14 @@ export type AwaitLockRequest = Message<"hedgerow.v1.AwaitLockRequest"> & {
   waitedMs: number;
 
   /**
-   * Number of callers that wait behind this one on its node. Only for the list of claims. 0 from nodes before 0.3.0.
+   * Number of callers that wait behind this one on its node. Only for the list of claims.
    *
    * @generated from field: uint32 callers_behind = 5;
    */
   callersBehind: number;
 
   /**
-   * The `wait_id` of a client's call. The waiter replaces the reservation for it. Since 0.11.0.
+   * The `wait_id` of a client's call. The waiter replaces the reservation for it.
    *
    * @generated from field: optional string wait_id = 6;
    */
@@ -563,7 +524,7 @@ export type AwaitLockRequest = Message<"hedgerow.v1.AwaitLockRequest"> & {
  * Use `create(AwaitLockRequestSchema)` to create a new message.
  */
 export const AwaitLockRequestSchema: GenMessage<AwaitLockRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 15);
+  messageDesc(file_hedgerow_v1_claims, 13);
 
 /**
  * @generated from message hedgerow.v1.AwaitLockResponse
@@ -582,7 +543,7 @@ export type AwaitLockResponse = Message<"hedgerow.v1.AwaitLockResponse"> & {
  * Use `create(AwaitLockResponseSchema)` to create a new message.
  */
 export const AwaitLockResponseSchema: GenMessage<AwaitLockResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 16);
+  messageDesc(file_hedgerow_v1_claims, 14);
 
 /**
  * @generated from message hedgerow.v1.LockReservation
@@ -615,7 +576,7 @@ export type LockReservation = Message<"hedgerow.v1.LockReservation"> & {
  * Use `create(LockReservationSchema)` to create a new message.
  */
 export const LockReservationSchema: GenMessage<LockReservation> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 17);
+  messageDesc(file_hedgerow_v1_claims, 15);
 
 /**
  * @generated from message hedgerow.v1.ReservePositionsRequest
@@ -641,7 +602,7 @@ export type ReservePositionsRequest = Message<"hedgerow.v1.ReservePositionsReque
  * Use `create(ReservePositionsRequestSchema)` to create a new message.
  */
 export const ReservePositionsRequestSchema: GenMessage<ReservePositionsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 18);
+  messageDesc(file_hedgerow_v1_claims, 16);
 
 /**
  * @generated from message hedgerow.v1.ReservePositionsResponse
@@ -654,7 +615,7 @@ export type ReservePositionsResponse = Message<"hedgerow.v1.ReservePositionsResp
  * Use `create(ReservePositionsResponseSchema)` to create a new message.
  */
 export const ReservePositionsResponseSchema: GenMessage<ReservePositionsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 19);
+  messageDesc(file_hedgerow_v1_claims, 17);
 
 /**
  * @generated from message hedgerow.v1.LeaveLockRequest
@@ -690,7 +651,7 @@ export type LeaveLockRequest = Message<"hedgerow.v1.LeaveLockRequest"> & {
  * Use `create(LeaveLockRequestSchema)` to create a new message.
  */
 export const LeaveLockRequestSchema: GenMessage<LeaveLockRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 20);
+  messageDesc(file_hedgerow_v1_claims, 18);
 
 /**
  * @generated from message hedgerow.v1.LeaveLockResponse
@@ -703,7 +664,7 @@ export type LeaveLockResponse = Message<"hedgerow.v1.LeaveLockResponse"> & {
  * Use `create(LeaveLockResponseSchema)` to create a new message.
  */
 export const LeaveLockResponseSchema: GenMessage<LeaveLockResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 21);
+  messageDesc(file_hedgerow_v1_claims, 19);
 
 /**
  * @generated from message hedgerow.v1.LockReleasedRequest
@@ -734,7 +695,7 @@ export type LockReleasedRequest = Message<"hedgerow.v1.LockReleasedRequest"> & {
  * Use `create(LockReleasedRequestSchema)` to create a new message.
  */
 export const LockReleasedRequestSchema: GenMessage<LockReleasedRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 22);
+  messageDesc(file_hedgerow_v1_claims, 20);
 
 /**
  * @generated from message hedgerow.v1.LockReleasedResponse
@@ -747,7 +708,7 @@ export type LockReleasedResponse = Message<"hedgerow.v1.LockReleasedResponse"> &
  * Use `create(LockReleasedResponseSchema)` to create a new message.
  */
 export const LockReleasedResponseSchema: GenMessage<LockReleasedResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 23);
+  messageDesc(file_hedgerow_v1_claims, 21);
 
 /**
  * @generated from message hedgerow.v1.LocksReleasedRequest
@@ -766,7 +727,7 @@ export type LocksReleasedRequest = Message<"hedgerow.v1.LocksReleasedRequest"> &
  * Use `create(LocksReleasedRequestSchema)` to create a new message.
  */
 export const LocksReleasedRequestSchema: GenMessage<LocksReleasedRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 24);
+  messageDesc(file_hedgerow_v1_claims, 22);
 
 /**
  * @generated from message hedgerow.v1.LocksReleasedResponse
@@ -779,7 +740,7 @@ export type LocksReleasedResponse = Message<"hedgerow.v1.LocksReleasedResponse">
  * Use `create(LocksReleasedResponseSchema)` to create a new message.
  */
 export const LocksReleasedResponseSchema: GenMessage<LocksReleasedResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 25);
+  messageDesc(file_hedgerow_v1_claims, 23);
 
 /**
  * @generated from message hedgerow.v1.FindLockQueuesRequest
@@ -798,7 +759,7 @@ export type FindLockQueuesRequest = Message<"hedgerow.v1.FindLockQueuesRequest">
  * Use `create(FindLockQueuesRequestSchema)` to create a new message.
  */
 export const FindLockQueuesRequestSchema: GenMessage<FindLockQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 26);
+  messageDesc(file_hedgerow_v1_claims, 24);
 
 /**
  * @generated from message hedgerow.v1.FindLockQueuesResponse
@@ -817,7 +778,7 @@ export type FindLockQueuesResponse = Message<"hedgerow.v1.FindLockQueuesResponse
  * Use `create(FindLockQueuesResponseSchema)` to create a new message.
  */
 export const FindLockQueuesResponseSchema: GenMessage<FindLockQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 27);
+  messageDesc(file_hedgerow_v1_claims, 25);
 
 /**
  * @generated from message hedgerow.v1.LockNextRequest
@@ -855,7 +816,7 @@ export type LockNextRequest = Message<"hedgerow.v1.LockNextRequest"> & {
  * Use `create(LockNextRequestSchema)` to create a new message.
  */
 export const LockNextRequestSchema: GenMessage<LockNextRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 28);
+  messageDesc(file_hedgerow_v1_claims, 26);
 
 /**
  * @generated from message hedgerow.v1.LockNextResponse
@@ -868,7 +829,7 @@ export type LockNextResponse = Message<"hedgerow.v1.LockNextResponse"> & {
  * Use `create(LockNextResponseSchema)` to create a new message.
  */
 export const LockNextResponseSchema: GenMessage<LockNextResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 29);
+  messageDesc(file_hedgerow_v1_claims, 27);
 
 /**
  * @generated from message hedgerow.v1.LockTurnRequest
@@ -897,7 +858,7 @@ export type LockTurnRequest = Message<"hedgerow.v1.LockTurnRequest"> & {
  * Use `create(LockTurnRequestSchema)` to create a new message.
  */
 export const LockTurnRequestSchema: GenMessage<LockTurnRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 30);
+  messageDesc(file_hedgerow_v1_claims, 28);
 
 /**
  * @generated from message hedgerow.v1.LockTurnResponse
@@ -916,7 +877,7 @@ export type LockTurnResponse = Message<"hedgerow.v1.LockTurnResponse"> & {
  * Use `create(LockTurnResponseSchema)` to create a new message.
  */
 export const LockTurnResponseSchema: GenMessage<LockTurnResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 31);
+  messageDesc(file_hedgerow_v1_claims, 29);
 
 /**
  * @generated from message hedgerow.v1.PassLockRequest
@@ -947,7 +908,7 @@ export type PassLockRequest = Message<"hedgerow.v1.PassLockRequest"> & {
  * Use `create(PassLockRequestSchema)` to create a new message.
  */
 export const PassLockRequestSchema: GenMessage<PassLockRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 32);
+  messageDesc(file_hedgerow_v1_claims, 30);
 
 /**
  * @generated from message hedgerow.v1.PassLockResponse
@@ -966,7 +927,7 @@ export type PassLockResponse = Message<"hedgerow.v1.PassLockResponse"> & {
  * Use `create(PassLockResponseSchema)` to create a new message.
  */
 export const PassLockResponseSchema: GenMessage<PassLockResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 33);
+  messageDesc(file_hedgerow_v1_claims, 31);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsRequest
@@ -1006,7 +967,7 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
   prefixes: string[];
 
   /**
-   * Asks for all written keys of users, in place of `keys` and `prefixes`. Older releases ignore it.
+   * Asks for all written keys of users, in place of `keys` and `prefixes`.
    *
    * @generated from field: bool all_keys = 6;
    */
@@ -1014,7 +975,7 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
 
   /**
    * Only for `all_keys`: a Bloom filter of the watched keys and prefixes. Other keys do not end the wait, but the
-   * response still has them. Older releases ignore it.
+   * response still has them.
    *
    * @generated from field: bytes filter_bits = 7;
    */
@@ -1033,7 +994,7 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
  * Use `create(AwaitCommitsRequestSchema)` to create a new message.
  */
 export const AwaitCommitsRequestSchema: GenMessage<AwaitCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 34);
+  messageDesc(file_hedgerow_v1_claims, 32);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsResponse
@@ -1082,8 +1043,8 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
   anyKey: boolean;
 
   /**
-   * Only for `all_keys`. False in the responses of older releases, and while a member may commit without reporting it
-   * to a store that the leader cannot scan for all keys. The node must then find commits by itself.
+   * Only for `all_keys`. False while a member may commit without reporting it to a store that the leader cannot scan
+   * for all keys. The node must then find commits by itself.
    *
    * @generated from field: bool reports_all_keys = 7;
    */
@@ -1095,7 +1056,7 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
  * Use `create(AwaitCommitsResponseSchema)` to create a new message.
  */
 export const AwaitCommitsResponseSchema: GenMessage<AwaitCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 35);
+  messageDesc(file_hedgerow_v1_claims, 33);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsRequest
@@ -1119,7 +1080,7 @@ export type ReportCommitsRequest = Message<"hedgerow.v1.ReportCommitsRequest"> &
  * Use `create(ReportCommitsRequestSchema)` to create a new message.
  */
 export const ReportCommitsRequestSchema: GenMessage<ReportCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 36);
+  messageDesc(file_hedgerow_v1_claims, 34);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsResponse
@@ -1132,7 +1093,7 @@ export type ReportCommitsResponse = Message<"hedgerow.v1.ReportCommitsResponse">
  * Use `create(ReportCommitsResponseSchema)` to create a new message.
  */
 export const ReportCommitsResponseSchema: GenMessage<ReportCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 37);
+  messageDesc(file_hedgerow_v1_claims, 35);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitRequest
@@ -1154,7 +1115,7 @@ export type ForwardRevokePermitRequest = Message<"hedgerow.v1.ForwardRevokePermi
  * Use `create(ForwardRevokePermitRequestSchema)` to create a new message.
  */
 export const ForwardRevokePermitRequestSchema: GenMessage<ForwardRevokePermitRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 38);
+  messageDesc(file_hedgerow_v1_claims, 36);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitResponse
@@ -1171,14 +1132,14 @@ export type ForwardRevokePermitResponse = Message<"hedgerow.v1.ForwardRevokePerm
  * Use `create(ForwardRevokePermitResponseSchema)` to create a new message.
  */
 export const ForwardRevokePermitResponseSchema: GenMessage<ForwardRevokePermitResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 39);
+  messageDesc(file_hedgerow_v1_claims, 37);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsRequest
  */
 export type ListClaimsRequest = Message<"hedgerow.v1.ListClaimsRequest"> & {
   /**
-   * As ClaimsRequest.name. Leaders of older releases ignore it.
+   * As ClaimsRequest.name.
    *
    * @generated from field: string name = 1;
    */
@@ -1190,7 +1151,7 @@ export type ListClaimsRequest = Message<"hedgerow.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 40);
+  messageDesc(file_hedgerow_v1_claims, 38);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsResponse
@@ -1207,7 +1168,7 @@ export type ListClaimsResponse = Message<"hedgerow.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 41);
+  messageDesc(file_hedgerow_v1_claims, 39);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleRequest
@@ -1231,7 +1192,7 @@ export type WakeScheduleRequest = Message<"hedgerow.v1.WakeScheduleRequest"> & {
  * Use `create(WakeScheduleRequestSchema)` to create a new message.
  */
 export const WakeScheduleRequestSchema: GenMessage<WakeScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 42);
+  messageDesc(file_hedgerow_v1_claims, 40);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleResponse
@@ -1250,7 +1211,7 @@ export type WakeScheduleResponse = Message<"hedgerow.v1.WakeScheduleResponse"> &
  * Use `create(WakeScheduleResponseSchema)` to create a new message.
  */
 export const WakeScheduleResponseSchema: GenMessage<WakeScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 43);
+  messageDesc(file_hedgerow_v1_claims, 41);
 
 /**
  * The stored expression and zone of a schedule.
@@ -1281,7 +1242,7 @@ export type FindDeclarationRequest = Message<"hedgerow.v1.FindDeclarationRequest
  * Use `create(FindDeclarationRequestSchema)` to create a new message.
  */
 export const FindDeclarationRequestSchema: GenMessage<FindDeclarationRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 44);
+  messageDesc(file_hedgerow_v1_claims, 42);
 
 /**
  * @generated from message hedgerow.v1.FindDeclarationResponse
@@ -1300,7 +1261,7 @@ export type FindDeclarationResponse = Message<"hedgerow.v1.FindDeclarationRespon
  * Use `create(FindDeclarationResponseSchema)` to create a new message.
  */
 export const FindDeclarationResponseSchema: GenMessage<FindDeclarationResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 45);
+  messageDesc(file_hedgerow_v1_claims, 43);
 
 /**
  * The stored expression and zone of a schedule.
@@ -1331,7 +1292,7 @@ export type MeasureAbsenceRequest = Message<"hedgerow.v1.MeasureAbsenceRequest">
  * Use `create(MeasureAbsenceRequestSchema)` to create a new message.
  */
 export const MeasureAbsenceRequestSchema: GenMessage<MeasureAbsenceRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 46);
+  messageDesc(file_hedgerow_v1_claims, 44);
 
 /**
  * @generated from message hedgerow.v1.MeasureAbsenceResponse
@@ -1350,7 +1311,7 @@ export type MeasureAbsenceResponse = Message<"hedgerow.v1.MeasureAbsenceResponse
  * Use `create(MeasureAbsenceResponseSchema)` to create a new message.
  */
 export const MeasureAbsenceResponseSchema: GenMessage<MeasureAbsenceResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 47);
+  messageDesc(file_hedgerow_v1_claims, 45);
 
 /**
  * @generated from message hedgerow.v1.FollowRunRequest
@@ -1383,7 +1344,7 @@ export type FollowRunRequest = Message<"hedgerow.v1.FollowRunRequest"> & {
  * Use `create(FollowRunRequestSchema)` to create a new message.
  */
 export const FollowRunRequestSchema: GenMessage<FollowRunRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 48);
+  messageDesc(file_hedgerow_v1_claims, 46);
 
 /**
  * @generated from message hedgerow.v1.FollowRunResponse
@@ -1402,7 +1363,7 @@ export type FollowRunResponse = Message<"hedgerow.v1.FollowRunResponse"> & {
  * Use `create(FollowRunResponseSchema)` to create a new message.
  */
 export const FollowRunResponseSchema: GenMessage<FollowRunResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 49);
+  messageDesc(file_hedgerow_v1_claims, 47);
 
 /**
  * The leader answers these calls, unless the comment names another node. Other nodes fail with `not_leader`, and name
@@ -1464,18 +1425,6 @@ export const ClaimService: GenService<{
     output: typeof FindPermitResponseSchema;
   },
   /**
-   * Forwards a client's KeepHold to the node with the stream of the hold. The called node never forwards the call
-   * again. Fails with `not_found` if the called node has no such stream.
-   * Only for clients of an older release.
-   *
-   * @generated from rpc hedgerow.v1.ClaimService.ForwardKeepHold
-   */
-  forwardKeepHold: {
-    methodKind: "unary";
-    input: typeof ForwardKeepHoldRequestSchema;
-    output: typeof ForwardKeepHoldResponseSchema;
-  },
-  /**
    * Forwards a client's CancelWait to a node at which its call may wait. The called node never forwards the call again.
    *
    * @generated from rpc hedgerow.v1.ClaimService.ForwardCancelWait
@@ -1496,7 +1445,7 @@ export const ClaimService: GenService<{
     output: typeof AwaitLockResponseSchema;
   },
   /**
-   * Reserves the positions of clients whose calls have ended, until their next calls. Since 0.11.0.
+   * Reserves the positions of clients whose calls have ended, until their next calls.
    *
    * @generated from rpc hedgerow.v1.ClaimService.ReservePositions
    */
@@ -1526,7 +1475,7 @@ export const ClaimService: GenService<{
     output: typeof LockReleasedResponseSchema;
   },
   /**
-   * Like LockReleased, for many locks. Since 0.4.0.
+   * Like LockReleased, for many locks.
    *
    * @generated from rpc hedgerow.v1.ClaimService.LocksReleased
    */
@@ -1536,7 +1485,7 @@ export const ClaimService: GenService<{
     output: typeof LocksReleasedResponseSchema;
   },
   /**
-   * Returns which of the locks have waiters. A caller may take the others without a position. Since 0.4.0.
+   * Returns which of the locks have waiters. A caller may take the others without a position.
    *
    * @generated from rpc hedgerow.v1.ClaimService.FindLockQueues
    */
@@ -1567,7 +1516,7 @@ export const ClaimService: GenService<{
   },
   /**
    * A holder gives up a lock without a release, and asks the first waiter to take it over. The waiter's node responds
-   * after its attempt. Since 0.4.0.
+   * after its attempt.
    *
    * @generated from rpc hedgerow.v1.ClaimService.PassLock
    */

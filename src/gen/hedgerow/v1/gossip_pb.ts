@@ -69,22 +69,21 @@ export type Member = Message<"hedgerow.v1.Member"> & {
   accusers: string[];
 
   /**
-   * Release that the member runs. Empty if a node of the early 0.1.0 wrote or forwarded the record.
+   * Release that the member runs.
    *
    * @generated from field: string release = 8;
    */
   release: string;
 
   /**
-   * Whether the member never leads and gets no broadcasts. Nodes of older releases forward the record without it.
+   * Whether the member never leads and gets no broadcasts.
    *
    * @generated from field: bool passive = 9;
    */
   passive: boolean;
 
   /**
-   * Whether the member runs with `--attach`, and no attached process offers to lead. Nodes of older releases forward
-   * the record without it.
+   * Whether the member runs with `--attach`, and no attached process offers to lead.
    *
    * @generated from field: bool lacks_process = 10;
    */
@@ -92,16 +91,15 @@ export type Member = Message<"hedgerow.v1.Member"> & {
 
   /**
    * The user's handlers that the member's process has or has had, as bits: 1 for messages to the leader, 2 for
-   * broadcasts, 4 for messages to keys, 8 for streams to the leader, 16 for streams to all. The library's bits are
-   * 256 times these. Nodes of older releases send none, and forward the record without them.
+   * broadcasts, 4 for messages to keys, 8 for streams to the leader, 16 for streams to all. The library's bits are 256
+   * times these.
    *
    * @generated from field: uint32 handlers = 11;
    */
   handlers: number;
 
   /**
-   * Set in a leave message if no message of a topic was ever published through the member's process. Nodes of older
-   * releases forward the record without it.
+   * Set in a leave message if no message of a topic was ever published through the member's process.
    *
    * @generated from field: bool published_nothing = 12;
    */

@@ -218,8 +218,6 @@ export const RunQueuedCallResponseSchema: GenMessage<RunQueuedCallResponse> = /*
   messageDesc(file_hedgerow_v1_inbox, 6);
 
 /**
- * Since 0.11.0.
- *
  * @generated from service hedgerow.v1.DrainerService
  */
 export const DrainerService: GenService<{
@@ -238,7 +236,7 @@ export const DrainerService: GenService<{
   serviceDesc(file_hedgerow_v1_inbox, 0);
 
 /**
- * Since 0.10.0. A drainer calls it at the owners that take no keys from it, and a drainer of 0.10.0 at all owners.
+ * Only a drainer of 0.11.0 calls it, at the owners that have not asked it for keys yet.
  *
  * @generated from service hedgerow.v1.OwnedInboxService
  */

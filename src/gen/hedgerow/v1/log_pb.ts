@@ -392,7 +392,7 @@ export const LogService: GenService<{
     output: typeof FindPrefixDeclarersResponseSchema;
   },
   /**
-   * Confirms that the receiver's release keeps the history of states for the stored times. Since 0.9.0.
+   * Confirms that the receiver's release keeps the history of states for the stored times.
    *
    * @generated from rpc hedgerow.v1.LogService.ConfirmStateHistory
    */

@@ -289,7 +289,7 @@ export const OwnerService: GenService<{
     output: typeof DeliverToOwnerResponseSchema;
   },
   /**
-   * Like DeliverToOwner, for a call with an id. A node before 0.8.0 lacks it, and would have ignored a new field.
+   * Like DeliverToOwner, for a call with an id.
    *
    * @generated from rpc hedgerow.v1.OwnerService.DeliverOnce
    */

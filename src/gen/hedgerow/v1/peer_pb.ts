@@ -14,119 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/peer.proto.
  */
 export const file_hedgerow_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUimQIKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxIpCglyZWplY3Rpb24YByABKAsyFi5oZWRnZXJvdy52MS5SZWplY3Rpb24SDgoGcmVhc29uGAggASgJEiYKBWZhY3RzGAkgASgLMhcuaGVkZ2Vyb3cudjEuRXJyb3JGYWN0c0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IokBChVMaXN0UHJvY2Vzc2VzUmVzcG9uc2USKAoEbm9kZRgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVQcm9jZXNzZXMSFwoPaGFzX2xlYWRlcl90YXNrGAIgASgIEi0KDGhhbmRsZXJfc2V0cxgDIAMoCzIXLmhlZGdlcm93LnYxLkhhbmRsZXJTZXQivQEKCkhhbmRsZXJTZXQSDAoEbmFtZRgBIAEoCRIOCgZhZ2VfbXMYAiABKAESDQoFcm9sZXMYAyADKAkSEAoIaGFuZGxlcnMYBCADKAkSKQoGc3RhdGVzGAUgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEhUKDWZvcndhcmRzX2tleXMYBiABKAgSGAoQbWlzc2luZ19wcmVmaXhlcxgHIAMoCRIUCgxsYWNrc19zaGFyZHMYCCABKAgiOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKZAgoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQSFQoIcGF1c2VfbXMYByABKA1IAIgBARIOCgZzdHJpY3QYCCABKAgSFQoNbmVlZGVkX2NyZWRpdBgJIAEoDRIdChB3YWl0c19mb3JfbWVtb3J5GAogASgISAGIAQFCCwoJX3BhdXNlX21zQhMKEV93YWl0c19mb3JfbWVtb3J5IlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciK+AQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJEh0KEGFjY2VwdF93aXRoaW5fbXMYAyABKA1IAIgBARovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCEwoRX2FjY2VwdF93aXRoaW5fbXMy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
-
-/**
- * @generated from message hedgerow.v1.BatchRequest
- */
-export type BatchRequest = Message<"hedgerow.v1.BatchRequest"> & {
-  /**
-   * Maximum 512 calls.
-   *
-   * @generated from field: repeated hedgerow.v1.BatchCall calls = 1;
-   */
-  calls: BatchCall[];
-};
-
-/**
- * Describes the message hedgerow.v1.BatchRequest.
- * Use `create(BatchRequestSchema)` to create a new message.
- */
-export const BatchRequestSchema: GenMessage<BatchRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 0);
-
-/**
- * @generated from message hedgerow.v1.BatchCall
- */
-export type BatchCall = Message<"hedgerow.v1.BatchCall"> & {
-  /**
-   * Service and method, such as `hedgerow.v1.PeerService/Append`.
-   *
-   * @generated from field: string method = 1;
-   */
-  method: string;
-
-  /**
-   * The encoded request of the method.
-   *
-   * @generated from field: bytes message = 2;
-   */
-  message: Uint8Array;
-
-  /**
-   * @generated from field: uint32 timeout_ms = 3;
-   */
-  timeoutMs: number;
-
-  /**
-   * W3C trace context of the call. A call outside a batch has the trace context in headers of these names.
-   *
-   * @generated from field: optional string traceparent = 4;
-   */
-  traceparent?: string | undefined;
-
-  /**
-   * @generated from field: optional string tracestate = 5;
-   */
-  tracestate?: string | undefined;
-};
-
-/**
- * Describes the message hedgerow.v1.BatchCall.
- * Use `create(BatchCallSchema)` to create a new message.
- */
-export const BatchCallSchema: GenMessage<BatchCall> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 1);
-
-/**
- * @generated from message hedgerow.v1.BatchResponse
- */
-export type BatchResponse = Message<"hedgerow.v1.BatchResponse"> & {
-  /**
-   * One reply per call, in the order of the calls.
-   *
-   * @generated from field: repeated hedgerow.v1.BatchReply replies = 1;
-   */
-  replies: BatchReply[];
-};
-
-/**
- * Describes the message hedgerow.v1.BatchResponse.
- * Use `create(BatchResponseSchema)` to create a new message.
- */
-export const BatchResponseSchema: GenMessage<BatchResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 2);
-
-/**
- * @generated from message hedgerow.v1.BatchReply
- */
-export type BatchReply = Message<"hedgerow.v1.BatchReply"> & {
-  /**
-   * @generated from oneof hedgerow.v1.BatchReply.outcome
-   */
-  outcome: {
-    /**
-     * The encoded response of the method.
-     *
-     * @generated from field: bytes message = 1;
-     */
-    value: Uint8Array;
-    case: "message";
-  } | {
-    /**
-     * @generated from field: hedgerow.v1.BatchError error = 2;
-     */
-    value: BatchError;
-    case: "error";
-  } | { case: undefined; value?: undefined };
-};
-
-/**
- * Describes the message hedgerow.v1.BatchReply.
- * Use `create(BatchReplySchema)` to create a new message.
- */
-export const BatchReplySchema: GenMessage<BatchReply> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 3);
+  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSKZAgoKQmF0Y2hFcnJvchIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkSJwoGbGVhZGVyGAMgASgLMhcuaGVkZ2Vyb3cudjEuTGVhZGVySGludBIWCg5yZXRyeV9kZWxheV9tcxgEIAEoDRIUCgdjdXJyZW50GAUgASgJSACIAQESJgoEbG9zdBgGIAEoCzIYLmhlZGdlcm93LnYxLkxvc3RSZWNvcmRzEikKCXJlamVjdGlvbhgHIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbhIOCgZyZWFzb24YCCABKAkSJgoFZmFjdHMYCSABKAsyFy5oZWRnZXJvdy52MS5FcnJvckZhY3RzQgoKCF9jdXJyZW50Ij4KCkxlYWRlckhpbnQSDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBIQCghyZWxlYXNlZBgDIAEoCCKIAQoNQXBwZW5kUmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEhIKCmZlbmNlX25hbWUYBSABKAkSEwoLZmVuY2VfdG9rZW4YBiABKARCDQoLX2lmX3ZlcnNpb24iIwoOQXBwZW5kUmVzcG9uc2USEQoJdGltZXN0YW1wGAEgASgBImIKDkRlbGl2ZXJSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIfCg9EZWxpdmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJrChdEZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iKAoYRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEgwKBGRhdGEYASABKAwiOgoPQW5ub3VuY2VSZXF1ZXN0EicKBmxlYWRlchgBIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQiEgoQQW5ub3VuY2VSZXNwb25zZSIwChNSZXNpZ25MZWFkZXJSZXF1ZXN0EgoKAnRvGAEgASgJEg0KBXRva2VuGAIgASgEIkUKFFJlc2lnbkxlYWRlclJlc3BvbnNlEg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSDQoFc3RheXMYAyABKAgiOgoWUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBINCgV0b2tlbhgBIAEoBBIRCglzdWNjZXNzb3IYAiABKAkiGQoXUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2UiEAoORXhhbWluZVJlcXVlc3QiQAoPRXhhbWluZVJlc3BvbnNlEi0KCWNvbmRpdGlvbhgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24iFgoUTGlzdFByb2Nlc3Nlc1JlcXVlc3QiiQEKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIXCg9oYXNfbGVhZGVyX3Rhc2sYAiABKAgSLQoMaGFuZGxlcl9zZXRzGAMgAygLMhcuaGVkZ2Vyb3cudjEuSGFuZGxlclNldCK9AQoKSGFuZGxlclNldBIMCgRuYW1lGAEgASgJEg4KBmFnZV9tcxgCIAEoARINCgVyb2xlcxgDIAMoCRIQCghoYW5kbGVycxgEIAMoCRIpCgZzdGF0ZXMYBSADKAsyGS5oZWRnZXJvdy52MS5TdGF0ZUhhbmRsZXISFQoNZm9yd2FyZHNfa2V5cxgGIAEoCBIYChBtaXNzaW5nX3ByZWZpeGVzGAcgAygJEhQKDGxhY2tzX3NoYXJkcxgIIAEoCCJeCgtMaW5rUmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSJfCgxMaW5rUmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUigwIKCUNhbGxGcmFtZRIKCgJpZBgBIAEoDRIOCgZtZXRob2QYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIPCgdtZXNzYWdlGAQgASgMEiYKBWVycm9yGAUgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvchIMCgRuYW1lGAYgASgJEg4KBmNhbmNlbBgHIAEoCBIPCgdsZWF2aW5nGAggASgIEhAKCGZpbmlzaGVkGAkgASgIEhMKC3RvdGFsX2J5dGVzGAogASgNEg4KBmNyZWRpdBgLIAEoDRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJIpkCCgtTdHJlYW1GcmFtZRIOCgZzdHJlYW0YASABKA0SEAoIbWVzc2FnZXMYAiADKAwSDgoGY3JlZGl0GAMgASgNEiUKBG9wZW4YBCABKAsyFy5oZWRnZXJvdy52MS5TdHJlYW1PcGVuEg0KBXRha2VuGAUgASgIEiMKA2VuZBgGIAEoCzIWLmhlZGdlcm93LnYxLlN0cmVhbUVuZBIVCghwYXVzZV9tcxgHIAEoDUgAiAEBEg4KBnN0cmljdBgIIAEoCBIVCg1uZWVkZWRfY3JlZGl0GAkgASgNEh0KEHdhaXRzX2Zvcl9tZW1vcnkYCiABKAhIAYgBAUILCglfcGF1c2VfbXNCEwoRX3dhaXRzX2Zvcl9tZW1vcnkiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIr4BCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkSHQoQYWNjZXB0X3dpdGhpbl9tcxgDIAEoDUgAiAEBGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUITChFfYWNjZXB0X3dpdGhpbl9tczLSBQoLUGVlclNlcnZpY2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlElYKDUxpc3RQcm9jZXNzZXMSIS5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXNwb25zZRI/CgRMaW5rEhguaGVkZ2Vyb3cudjEuTGlua1JlcXVlc3QaGS5oZWRnZXJvdy52MS5MaW5rUmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
 
 /**
  * An error between nodes. The fields match those of ErrorDetail.
@@ -178,7 +66,7 @@ export type BatchError = Message<"hedgerow.v1.BatchError"> & {
   rejection?: Rejection | undefined;
 
   /**
-   * Empty only in the errors of older releases.
+   * As ErrorDetail.reason.
    *
    * @generated from field: string reason = 8;
    */
@@ -195,7 +83,7 @@ export type BatchError = Message<"hedgerow.v1.BatchError"> & {
  * Use `create(BatchErrorSchema)` to create a new message.
  */
 export const BatchErrorSchema: GenMessage<BatchError> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 4);
+  messageDesc(file_hedgerow_v1_peer, 0);
 
 /**
  * A leader that the sender knows. The hint with the greater token is newer.
@@ -230,7 +118,7 @@ export type LeaderHint = Message<"hedgerow.v1.LeaderHint"> & {
  * Use `create(LeaderHintSchema)` to create a new message.
  */
 export const LeaderHintSchema: GenMessage<LeaderHint> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 5);
+  messageDesc(file_hedgerow_v1_peer, 1);
 
 /**
  * @generated from message hedgerow.v1.AppendRequest
@@ -279,7 +167,7 @@ export type AppendRequest = Message<"hedgerow.v1.AppendRequest"> & {
  * Use `create(AppendRequestSchema)` to create a new message.
  */
 export const AppendRequestSchema: GenMessage<AppendRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 6);
+  messageDesc(file_hedgerow_v1_peer, 2);
 
 /**
  * @generated from message hedgerow.v1.AppendResponse
@@ -298,7 +186,7 @@ export type AppendResponse = Message<"hedgerow.v1.AppendResponse"> & {
  * Use `create(AppendResponseSchema)` to create a new message.
  */
 export const AppendResponseSchema: GenMessage<AppendResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 7);
+  messageDesc(file_hedgerow_v1_peer, 3);
 
 /**
  * @generated from message hedgerow.v1.DeliverRequest
@@ -343,7 +231,7 @@ export type DeliverRequest = Message<"hedgerow.v1.DeliverRequest"> & {
  * Use `create(DeliverRequestSchema)` to create a new message.
  */
 export const DeliverRequestSchema: GenMessage<DeliverRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 8);
+  messageDesc(file_hedgerow_v1_peer, 4);
 
 /**
  * @generated from message hedgerow.v1.DeliverResponse
@@ -362,7 +250,7 @@ export type DeliverResponse = Message<"hedgerow.v1.DeliverResponse"> & {
  * Use `create(DeliverResponseSchema)` to create a new message.
  */
 export const DeliverResponseSchema: GenMessage<DeliverResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 9);
+  messageDesc(file_hedgerow_v1_peer, 5);
 
 /**
  * @generated from message hedgerow.v1.DeliverBroadcastRequest
@@ -407,7 +295,7 @@ export type DeliverBroadcastRequest = Message<"hedgerow.v1.DeliverBroadcastReque
  * Use `create(DeliverBroadcastRequestSchema)` to create a new message.
  */
 export const DeliverBroadcastRequestSchema: GenMessage<DeliverBroadcastRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 10);
+  messageDesc(file_hedgerow_v1_peer, 6);
 
 /**
  * @generated from message hedgerow.v1.DeliverBroadcastResponse
@@ -426,7 +314,7 @@ export type DeliverBroadcastResponse = Message<"hedgerow.v1.DeliverBroadcastResp
  * Use `create(DeliverBroadcastResponseSchema)` to create a new message.
  */
 export const DeliverBroadcastResponseSchema: GenMessage<DeliverBroadcastResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 11);
+  messageDesc(file_hedgerow_v1_peer, 7);
 
 /**
  * @generated from message hedgerow.v1.AnnounceRequest
@@ -443,7 +331,7 @@ export type AnnounceRequest = Message<"hedgerow.v1.AnnounceRequest"> & {
  * Use `create(AnnounceRequestSchema)` to create a new message.
  */
 export const AnnounceRequestSchema: GenMessage<AnnounceRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 12);
+  messageDesc(file_hedgerow_v1_peer, 8);
 
 /**
  * @generated from message hedgerow.v1.AnnounceResponse
@@ -456,7 +344,7 @@ export type AnnounceResponse = Message<"hedgerow.v1.AnnounceResponse"> & {
  * Use `create(AnnounceResponseSchema)` to create a new message.
  */
 export const AnnounceResponseSchema: GenMessage<AnnounceResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 13);
+  messageDesc(file_hedgerow_v1_peer, 9);
 
 /**
  * @generated from message hedgerow.v1.ResignLeaderRequest
@@ -482,7 +370,7 @@ export type ResignLeaderRequest = Message<"hedgerow.v1.ResignLeaderRequest"> & {
  * Use `create(ResignLeaderRequestSchema)` to create a new message.
  */
 export const ResignLeaderRequestSchema: GenMessage<ResignLeaderRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 14);
+  messageDesc(file_hedgerow_v1_peer, 10);
 
 /**
  * @generated from message hedgerow.v1.ResignLeaderResponse
@@ -515,7 +403,7 @@ export type ResignLeaderResponse = Message<"hedgerow.v1.ResignLeaderResponse"> &
  * Use `create(ResignLeaderResponseSchema)` to create a new message.
  */
 export const ResignLeaderResponseSchema: GenMessage<ResignLeaderResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 15);
+  messageDesc(file_hedgerow_v1_peer, 11);
 
 /**
  * @generated from message hedgerow.v1.PreferSuccessorRequest
@@ -541,7 +429,7 @@ export type PreferSuccessorRequest = Message<"hedgerow.v1.PreferSuccessorRequest
  * Use `create(PreferSuccessorRequestSchema)` to create a new message.
  */
 export const PreferSuccessorRequestSchema: GenMessage<PreferSuccessorRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 16);
+  messageDesc(file_hedgerow_v1_peer, 12);
 
 /**
  * @generated from message hedgerow.v1.PreferSuccessorResponse
@@ -554,7 +442,7 @@ export type PreferSuccessorResponse = Message<"hedgerow.v1.PreferSuccessorRespon
  * Use `create(PreferSuccessorResponseSchema)` to create a new message.
  */
 export const PreferSuccessorResponseSchema: GenMessage<PreferSuccessorResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 17);
+  messageDesc(file_hedgerow_v1_peer, 13);
 
 /**
  * @generated from message hedgerow.v1.ExamineRequest
@@ -567,7 +455,7 @@ export type ExamineRequest = Message<"hedgerow.v1.ExamineRequest"> & {
  * Use `create(ExamineRequestSchema)` to create a new message.
  */
 export const ExamineRequestSchema: GenMessage<ExamineRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 18);
+  messageDesc(file_hedgerow_v1_peer, 14);
 
 /**
  * @generated from message hedgerow.v1.ExamineResponse
@@ -584,7 +472,7 @@ export type ExamineResponse = Message<"hedgerow.v1.ExamineResponse"> & {
  * Use `create(ExamineResponseSchema)` to create a new message.
  */
 export const ExamineResponseSchema: GenMessage<ExamineResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 19);
+  messageDesc(file_hedgerow_v1_peer, 15);
 
 /**
  * @generated from message hedgerow.v1.ListProcessesRequest
@@ -597,7 +485,7 @@ export type ListProcessesRequest = Message<"hedgerow.v1.ListProcessesRequest"> &
  * Use `create(ListProcessesRequestSchema)` to create a new message.
  */
 export const ListProcessesRequestSchema: GenMessage<ListProcessesRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 20);
+  messageDesc(file_hedgerow_v1_peer, 16);
 
 /**
  * @generated from message hedgerow.v1.ListProcessesResponse
@@ -611,14 +499,14 @@ export type ListProcessesResponse = Message<"hedgerow.v1.ListProcessesResponse">
   node?: NodeProcesses | undefined;
 
   /**
-   * Whether the process that is active for the leadership has a `whileLeader` task. Nodes before 0.6.0 never set it.
+   * Whether the process that is active for the leadership has a `whileLeader` task.
    *
    * @generated from field: bool has_leader_task = 2;
    */
   hasLeaderTask: boolean;
 
   /**
-   * One for each attached process, or else the node's own. Nodes before 0.7.0 send none.
+   * One for each attached process, or else the node's own.
    *
    * @generated from field: repeated hedgerow.v1.HandlerSet handler_sets = 3;
    */
@@ -630,7 +518,7 @@ export type ListProcessesResponse = Message<"hedgerow.v1.ListProcessesResponse">
  * Use `create(ListProcessesResponseSchema)` to create a new message.
  */
 export const ListProcessesResponseSchema: GenMessage<ListProcessesResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 21);
+  messageDesc(file_hedgerow_v1_peer, 17);
 
 /**
  * The roles and message handlers of one process.
@@ -653,8 +541,8 @@ export type HandlerSet = Message<"hedgerow.v1.HandlerSet"> & {
   ageMs: number;
 
   /**
-   * Those of `keys`, `leadership` and `broadcasts` whose messages the process may get. Since 0.7.0 also `streams`
-   * (to the leader) and `streamBroadcasts`.
+   * Those of `keys`, `leadership`, `broadcasts`, `streams` (to the leader) and `streamBroadcasts` whose messages the
+   * process may get.
    *
    * @generated from field: repeated string roles = 3;
    */
@@ -701,41 +589,7 @@ export type HandlerSet = Message<"hedgerow.v1.HandlerSet"> & {
  * Use `create(HandlerSetSchema)` to create a new message.
  */
 export const HandlerSetSchema: GenMessage<HandlerSet> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 22);
-
-/**
- * @generated from message hedgerow.v1.CarryRequest
- */
-export type CarryRequest = Message<"hedgerow.v1.CarryRequest"> & {
-  /**
-   * @generated from field: repeated hedgerow.v1.StreamFrame frames = 1;
-   */
-  frames: StreamFrame[];
-};
-
-/**
- * Describes the message hedgerow.v1.CarryRequest.
- * Use `create(CarryRequestSchema)` to create a new message.
- */
-export const CarryRequestSchema: GenMessage<CarryRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 23);
-
-/**
- * @generated from message hedgerow.v1.CarryResponse
- */
-export type CarryResponse = Message<"hedgerow.v1.CarryResponse"> & {
-  /**
-   * @generated from field: repeated hedgerow.v1.StreamFrame frames = 1;
-   */
-  frames: StreamFrame[];
-};
-
-/**
- * Describes the message hedgerow.v1.CarryResponse.
- * Use `create(CarryResponseSchema)` to create a new message.
- */
-export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 24);
+  messageDesc(file_hedgerow_v1_peer, 18);
 
 /**
  * @generated from message hedgerow.v1.LinkRequest
@@ -757,7 +611,7 @@ export type LinkRequest = Message<"hedgerow.v1.LinkRequest"> & {
  * Use `create(LinkRequestSchema)` to create a new message.
  */
 export const LinkRequestSchema: GenMessage<LinkRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 25);
+  messageDesc(file_hedgerow_v1_peer, 19);
 
 /**
  * @generated from message hedgerow.v1.LinkResponse
@@ -779,7 +633,7 @@ export type LinkResponse = Message<"hedgerow.v1.LinkResponse"> & {
  * Use `create(LinkResponseSchema)` to create a new message.
  */
 export const LinkResponseSchema: GenMessage<LinkResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 26);
+  messageDesc(file_hedgerow_v1_peer, 20);
 
 /**
  * A request, a response, or a notice about the calls of a link.
@@ -881,7 +735,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
  * Use `create(CallFrameSchema)` to create a new message.
  */
 export const CallFrameSchema: GenMessage<CallFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 27);
+  messageDesc(file_hedgerow_v1_peer, 21);
 
 /**
  * A part of one stream.
@@ -932,7 +786,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
 
   /**
    * Without `stream`. The caller asks to pause the link's heartbeats for up to this time, and the called node agrees by
-   * returning the frame. 0 ends the pause. Older releases ignore it.
+   * returning the frame. 0 ends the pause.
    *
    * @generated from field: optional uint32 pause_ms = 7;
    */
@@ -940,7 +794,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
 
   /**
    * With `open` or `taken`: the sender of this frame has a memory limit, and takes a message above 16 KiB only if the
-   * credit covers all of it. Older releases ignore it.
+   * credit covers all of it.
    *
    * @generated from field: bool strict = 8;
    */
@@ -966,7 +820,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
  * Use `create(StreamFrameSchema)` to create a new message.
  */
 export const StreamFrameSchema: GenMessage<StreamFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 28);
+  messageDesc(file_hedgerow_v1_peer, 22);
 
 /**
  * @generated from message hedgerow.v1.StreamOpen
@@ -1004,7 +858,7 @@ export type StreamOpen = Message<"hedgerow.v1.StreamOpen"> & {
  * Use `create(StreamOpenSchema)` to create a new message.
  */
 export const StreamOpenSchema: GenMessage<StreamOpen> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 29);
+  messageDesc(file_hedgerow_v1_peer, 23);
 
 /**
  * @generated from message hedgerow.v1.StreamEnd
@@ -1023,7 +877,7 @@ export type StreamEnd = Message<"hedgerow.v1.StreamEnd"> & {
  * Use `create(StreamEndSchema)` to create a new message.
  */
 export const StreamEndSchema: GenMessage<StreamEnd> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 30);
+  messageDesc(file_hedgerow_v1_peer, 24);
 
 /**
  * Opens a stream to the leader's stream handler, or to the broadcast stream handler of a member.
@@ -1046,7 +900,7 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
   from: string;
 
   /**
-   * Milliseconds for which the sender waits for the leader to accept the stream. An older release omits it.
+   * Milliseconds for which the sender waits for the leader to accept the stream.
    *
    * @generated from field: optional uint32 accept_within_ms = 3;
    */
@@ -1058,24 +912,14 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
  * Use `create(StreamOpeningSchema)` to create a new message.
  */
 export const StreamOpeningSchema: GenMessage<StreamOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 31);
+  messageDesc(file_hedgerow_v1_peer, 25);
 
 /**
  * @generated from service hedgerow.v1.PeerService
  */
 export const PeerService: GenService<{
   /**
-   * Runs several calls in one request. Each call has its own response or error. Only nodes without Link call it.
-   *
-   * @generated from rpc hedgerow.v1.PeerService.Batch
-   */
-  batch: {
-    methodKind: "unary";
-    input: typeof BatchRequestSchema;
-    output: typeof BatchResponseSchema;
-  },
-  /**
-   * Forwards a Put to the leader.
+   * Commits a put of Go's hedge at the leader.
    *
    * @generated from rpc hedgerow.v1.PeerService.Append
    */
@@ -1145,7 +989,7 @@ export const PeerService: GenService<{
     output: typeof ExamineResponseSchema;
   },
   /**
-   * Returns the node's attached processes. Nodes before 0.5.0 lack this method.
+   * Returns the node's attached processes.
    *
    * @generated from rpc hedgerow.v1.PeerService.ListProcesses
    */
@@ -1153,17 +997,6 @@ export const PeerService: GenService<{
     methodKind: "unary";
     input: typeof ListProcessesRequestSchema;
     output: typeof ListProcessesResponseSchema;
-  },
-  /**
-   * Carries all streams that one node opens to another. Each stream has its own flow control. A message without frames
-   * is a heartbeat. Only used with nodes that have no Link.
-   *
-   * @generated from rpc hedgerow.v1.PeerService.Carry
-   */
-  carry: {
-    methodKind: "bidi_streaming";
-    input: typeof CarryRequestSchema;
-    output: typeof CarryResponseSchema;
   },
   /**
    * Carries calls and streams from one node to another. The caller sends its first message after the head of the

@@ -341,7 +341,7 @@ export const SpillService: GenService<{
   },
   /**
    * Asks the called node to move its segments away from the caller, which stops. Responds when an attempt has ended, or
-   * after a second. Since 0.8.0.
+   * after a second.
    *
    * @generated from rpc hedgerow.v1.SpillService.MoveSpill
    */

@@ -135,8 +135,7 @@ async function findAlarms(prefix: string): Promise<AlarmJson[]> {
     const page = await call("Alarms", {
       prefix,
       phases: [LATE, FAILED],
-      // A node of 0.7.0 refuses this field, and counts no retrying alarms.
-      ...((countsOf(prefix)?.retrying ?? 0) > 0 && { retrying: true }),
+      retrying: true,
       after,
       limit,
     });

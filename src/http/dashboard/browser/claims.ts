@@ -1,5 +1,5 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { call, type Claimant, type ClaimStatus, hasCode, NOT_SUPPORTED, reasonOf } from "./api.ts";
+import { call, type Claimant, type ClaimStatus, reasonOf } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { nodeName } from "./cluster.ts";
 import { byId, element, keyed, show, showText } from "./dom.ts";
@@ -36,10 +36,7 @@ export const claimsPoller = new Poller(async () => {
     showText("claims-note", leftOut === 0 ? "" : more);
     showClaims();
   } catch (error) {
-    const isOlder = hasCode(error, NOT_SUPPORTED);
-    if (isOlder) leaseEndsAt = null;
-    const outdated = `The lists may be outdated: ${reasonOf(error)}`;
-    showText("claims-note", isOlder ? "The leader's release does not list them." : outdated);
+    showText("claims-note", `The lists may be outdated: ${reasonOf(error)}`);
   }
   return EVERY_MS;
 });

@@ -8,7 +8,7 @@ type Selection = Readonly<Record<string, string>>;
 
 export function currentView(): ViewName {
   const [path] = location.hash.split("?");
-  if (path === "#/alarms") return "actors"; // bookmarks from older releases have this name
+  if (path === "#/alarms") return "actors"; // 0.11.0 opens such bookmarks too
   return VIEWS.find((view) => path === `#/${view}`) ?? "cluster";
 }
 

@@ -124,9 +124,8 @@ function lastRunOf({ runs = [] }: ScheduleJson): RunJson | undefined {
 }
 
 function stateOf(schedule: ScheduleJson): string {
-  const { next, pausedAt, legacyHolder } = schedule;
+  const { next, pausedAt } = schedule;
   const last = lastRunOf(schedule);
-  if (legacyHolder) return "not recorded";
   if (pausedAt !== undefined) return "paused";
   const outcome = last === undefined ? "no run yet" : outcomeOf(last);
   const isOverdue = next !== undefined && Date.parse(next) < listedAt - OVERDUE_MS;
@@ -196,21 +195,20 @@ function showSchedule(schedule: ScheduleJson | undefined): void {
     show("runs");
     return;
   }
-  const { name, cron = "", timeZone = "", next, pausedAt, lastSuccess, legacyHolder } = schedule;
-  const legacy = `${legacyHolder} runs this schedule with an older release, which records no runs.`;
+  const { name, cron = "", timeZone = "", next, pausedAt, lastSuccess } = schedule;
   const summary = facts({
     Timetable: cron === "" ? null : element("span", {}, element("code", {}, cron), ` ${timeZone}`),
     "Next run": next === undefined ? null : fullTime(Date.parse(next)),
     Paused: pausedAt === undefined ? null : fullTime(Date.parse(pausedAt)),
     "Last success": lastSuccess === undefined ? "none" : fullTime(Date.parse(lastSuccess)),
   });
-  show("schedule-facts", summary, legacyHolder ? element("p", { class: "note" }, legacy) : null);
+  show("schedule-facts", summary);
   const runNow = actionButton("Run now", `Run now: ${name}`, () => runAction(name));
   const pauseOrResume =
     pausedAt === undefined
       ? actionButton("Pause", `Pause: ${name}`, () => pauseAction(name))
       : actionButton("Resume", `Resume: ${name}`, () => resumeAction(name));
-  show("schedule-actions", ...(legacyHolder ? [] : [pauseOrResume, runNow]));
+  show("schedule-actions", pauseOrResume, runNow);
   const runs = history?.name === name ? history.runs : (schedule.runs ?? []);
   const none = runs.length === 0 ? element("li", { class: "note" }, "No run is recorded.") : null;
   show("runs", ...runs.map((run) => runItem(run, repeatButton(name, run, runs))), none);

@@ -17,12 +17,9 @@ async function run(addresses: string[]) {
   }
   const conflict = await client.put({ key, value: "w", ifVersion: "other" }).catch((e) => e);
   const name = "lock of a page";
-  for await (const _ of client.holdLock({ name })) break;
-  let heldAgain = false;
-  for await (const { token } of client.holdLock({ name, wait: { seconds: 10n } })) {
-    heldAgain = token !== "";
-    break;
-  }
+  const { token } = await client.acquireLock({ name });
+  await client.releaseLock({ name, token });
+  const heldAgain = (await client.acquireLock({ name, wait: {} })).token !== token;
   return {
     same: entries[0]?.id === id,
     replies: replies.sort(),

@@ -44,16 +44,11 @@ async function run(baseUrl: string, protocol: Protocol) {
   }
   reading.abort();
 
-  // The end of the stream releases its lock.
-  const holding = new AbortController();
-  const [lockName, wait] = [`lock of ${key}`, { seconds: 10n }];
-  const hold = client.holdLock({ name: lockName, wait }, { signal: holding.signal });
-  await hold[Symbol.asyncIterator]().next();
-  const taken = await failureOf(
-    client.holdLock({ name: lockName, wait: {} })[Symbol.asyncIterator]().next(),
-  );
-  holding.abort();
-  const next = await client.holdLock({ name: lockName, wait })[Symbol.asyncIterator]().next();
+  const lock = { name: `lock of ${key}`, leaseMs: 600_000, wait: {} };
+  const { token } = await client.acquireLock(lock);
+  const taken = await failureOf(client.acquireLock(lock));
+  await client.releaseLock({ name: lock.name, token });
+  const next = await client.acquireLock(lock);
 
   return {
     id,
@@ -62,7 +57,7 @@ async function run(baseUrl: string, protocol: Protocol) {
     seen,
     conflict: await failureOf(client.put({ key, value: "other", id: "one" })),
     taken,
-    heldAgain: next.value?.token !== undefined,
+    heldAgain: next.token !== token,
     badStream: await failureOf(
       client.watchLog({ key, fromId: "no such" })[Symbol.asyncIterator]().next(),
     ),

@@ -468,7 +468,6 @@ describe("the operator", () => {
         lastSuccess: expect.any(Date),
         runs: [{ manual: true, outcome: "ok" }],
         pausedAt: null,
-        legacyHolder: null,
       },
     ]);
   });

@@ -207,7 +207,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
 
 export const CLOSED_METHODS = `
   send broadcast streamToLeader streamBroadcast openStream writeStream readStream awaitStreams closeStream
-  holdLock holdSemaphore keepHold watchMembers owner shards lookUpSharder stepDown
+  watchMembers owner shards lookUpSharder stepDown
   statePrefixes addStatePrefix removeStatePrefix alarmCounts alarms retryAlarms sharedSchedules countQueuedCalls
   importQueuedCalls spillWrite spillRead spillClose spillStats spillOpen spillFind spillAppend spillFetch spillFree`
   .trim()

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { dirname, join } from "node:path";
-import { findLockName } from "../../../../src/lease/older-release.ts";
+import { findLockName } from "../../../../src/lease/find-lock-name.ts";
 import { lockRowName, namedRowName, nameOfRow } from "../../../../src/lease/row-name.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { markerName } from "../../../../src/store/spanner/lock-row.ts";

@@ -4,7 +4,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import fc from "fast-check";
 import { HedgerowError } from "../../../../src/errors.ts";
 import {
-  CarryRequestSchema,
+  LinkRequestSchema,
   type StreamFrame,
   type StreamFrameSchema,
   StreamOpeningSchema,
@@ -90,8 +90,8 @@ class Sender {
       const cost = messages.reduce((sum, { length }) => sum + length + MESSAGE_COST_BYTES, 0);
       this.credit.set(stream, (this.credit.get(stream) ?? 0) - cost);
     }
-    const message = create(CarryRequestSchema, { frames });
-    const bytes = envelope(toBinary(CarryRequestSchema, message));
+    const message = create(LinkRequestSchema, { frames });
+    const bytes = envelope(toBinary(LinkRequestSchema, message));
     for (let at = 0; at < bytes.length; at += chunkBytes) {
       this.#link.receive(bytes.subarray(at, at + chunkBytes));
     }
@@ -101,7 +101,7 @@ class Sender {
     for (let next = await this.#link.next(); next !== null; next = await this.#link.next()) {
       this.#heard.push(copyOf(next));
       for (let got = this.#heard.next(); got !== null; got = this.#heard.next()) {
-        for (const frame of fromBinary(CarryRequestSchema, got.data).frames) this.#note(frame);
+        for (const frame of fromBinary(LinkRequestSchema, got.data).frames) this.#note(frame);
       }
     }
   }
@@ -229,7 +229,7 @@ test("after a stream ends within a message, the rest is dropped, and later messa
     const [ended, beside] = [await sender.open("bytes"), await sender.open("bytes")];
     const input = sender.inputs.get(ended);
     const frames = [{ stream: ended, messages: [new Uint8Array(2 * MB)] }];
-    const whole = envelope(toBinary(CarryRequestSchema, create(CarryRequestSchema, { frames })));
+    const whole = envelope(toBinary(LinkRequestSchema, create(LinkRequestSchema, { frames })));
     const [link] = open.slice(-1);
     link?.receive(whole.subarray(0, MB));
     await input?.next();

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import {
-  CarryRequestSchema,
+  LinkRequestSchema,
   type StreamFrame,
   StreamFrameSchema,
 } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
@@ -62,8 +62,8 @@ test("frames are compatible with protobuf's own codec, in both directions", () =
         all.map((frame) => toBinary(StreamFrameSchema, create(StreamFrameSchema, frame)));
       expect(frames(written.flatMap(decoded))).toEqual(frames(expected));
       const foreign = written.map((bytes) => {
-        const parsed = fromBinary(CarryRequestSchema, bytes);
-        return toBinary(CarryRequestSchema, parsed);
+        const parsed = fromBinary(LinkRequestSchema, bytes);
+        return toBinary(LinkRequestSchema, parsed);
       });
       expect(frames(foreign.flatMap(decoded))).toEqual(frames(expected));
     }),

@@ -1,10 +1,7 @@
 import { expect, test } from "bun:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../../../src/errors.ts";
-import {
-  CarryRequestSchema,
-  CarryResponseSchema,
-} from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { LinkRequestSchema, LinkResponseSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
 import { PeerEndpoint } from "../../../../src/peers/endpoint.ts";
@@ -121,7 +118,7 @@ test("after its connection breaks within a message, a reply's buffer is not read
     routes: new Map([[KIND.name, streamRoute(() => source())]]),
   });
   const opening = { frames: [{ stream: 1, open: { kind: KIND.name, opening: new Uint8Array() } }] };
-  link.receive(envelope(toBinary(CarryRequestSchema, create(CarryRequestSchema, opening))));
+  link.receive(envelope(toBinary(LinkRequestSchema, create(LinkRequestSchema, opening))));
   const answer = responseBody(link, () => {}).getReader();
   const pieces: Uint8Array[] = [];
   const read = async () => {
@@ -145,7 +142,7 @@ test("after its connection breaks within a message, an input's buffer is not rea
   const maxMessageBytes = 64 * 1024 * 1024; // more than the system's buffers hold
   const { state, source } = reusing([maxMessageBytes]);
   const taken = { frames: [{ stream: 1, taken: true }] };
-  const agreed = envelope(toBinary(CarryResponseSchema, create(CarryResponseSchema, taken)));
+  const agreed = envelope(toBinary(LinkResponseSchema, create(LinkResponseSchema, taken)));
   const malformed = new Uint8Array([0x7f, 0, 0, 0, 0]);
   const chunk = (bytes: Uint8Array) => `${bytes.length.toString(16)}\r\n${latin1(bytes)}\r\n`;
   const head = `content-type: ${STREAM_TYPE}\r\ntransfer-encoding: chunked`;

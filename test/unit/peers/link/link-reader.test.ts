@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { heapStats } from "bun:jsc";
 import { create, toBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";
-import { CarryRequestSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { LinkRequestSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
 import {
   copyOf,
@@ -92,7 +92,7 @@ function written(messages: readonly Message[], asProtobuf = false): Buffer {
     if (asProtobuf) {
       take();
       const frames = [{ stream, messages: [data] }];
-      pieces.push(envelope(toBinary(CarryRequestSchema, create(CarryRequestSchema, { frames }))));
+      pieces.push(envelope(toBinary(LinkRequestSchema, create(LinkRequestSchema, { frames }))));
     } else {
       void writer.addMessage(stream, data);
     }

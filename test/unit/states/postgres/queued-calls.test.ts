@@ -2,7 +2,11 @@
 import { expect, spyOn, test } from "bun:test";
 import { Rejected } from "../../../../src/errors.ts";
 import { AttemptRunner } from "../../../../src/states/attempt-runner.ts";
-import { CallSender } from "../../../../src/states/inbox/call-sender.ts";
+import { create } from "@bufbuild/protobuf";
+import { OwnedInboxService } from "../../../../src/gen/hedgerow/v1/inbox_pb.ts";
+import type { PeerRoute } from "../../../../src/rpc/port.ts";
+import { againIn, type CallResult } from "../../../../src/states/inbox/call-rules.ts";
+import { NodeInbox } from "../../../../src/states/inbox/node-inbox.ts";
 import { KeyRunner } from "../../../../src/states/inbox/key-runner.ts";
 import { QueuedAttempts } from "../../../../src/states/inbox/queued-attempts.ts";
 import { PostgresInbox } from "../../../../src/store/postgres/inbox/postgres-inbox.ts";
@@ -240,14 +244,22 @@ describeWithPostgres("queued calls", () => {
     const [first, second] = [await queue("lists/a", "1"), await queue("lists/a", "2")];
     const third = await queue("lists/a", "3");
     const silenced = spyOn(KeyRunner.prototype, "add").mockReturnValue();
-    const checks = spyOn(CallSender.prototype, "abandonMovedRequests");
-    for (const spy of [silenced, checks]) atEnd(() => spy.mockRestore());
+    const routes = spyOn(NodeInbox, "routes");
+    for (const spy of [silenced, routes]) atEnd(() => spy.mockRestore());
     const seen: unknown[] = [];
     await start((item) => seen.push(item));
     await until("the node owns the key", () => silenced.mock.calls.length > 0);
-    const sender = checks.mock.contexts.at(-1) as CallSender;
-    const request = (key: string, id: string, previousId?: string) =>
-      sender.send(key, { id, ageMs: 0, dueInMs: 0, stopped: false }, previousId);
+    const [route] = (routes.mock.results.at(-1) as { value: PeerRoute[] }).value;
+    const { input } = OwnedInboxService.method.runQueuedCall;
+    const request = async (key: string, id: string, previousId = ""): Promise<CallResult> => {
+      const message = create(input, { key, id, previousId });
+      try {
+        return (await route?.handle(message, { timeoutMs: 60_000 })) as CallResult;
+      } catch (error) {
+        expect(error).toMatchObject({ code: "invalid_argument" });
+        return againIn(0);
+      }
+    };
     await request("lists/a", second, first);
     for (const key of ["lists/b", "other/a", ""]) await request(key, second);
     const results = await Promise.all(

@@ -288,7 +288,7 @@ interface StreamContext {
 interface SendToOwnerOptions extends CallOptions {
     /**
      * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
-     * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later. An id that is
+     * message is a `conflict`. At most 256 bytes. Needs a key with a state. An id that is
      * given as undefined is refused. A rejection is final for its id: to try again after one, use a new id.
      */
     readonly id?: string;
@@ -1410,7 +1410,7 @@ interface Cluster extends AsyncDisposable {
      * or client arrive in the order of its calls, and never twice.
      *
      * Throws `invalid_argument`, `too_large`, `canceled`, `stopped`. A client also throws `unavailable`, `overloaded`,
-     * `not_supported` at a release before 0.6.0, and `timeout` or `outcome_unknown` if the message may have been sent.
+     * and `timeout` or `outcome_unknown` if the message may have been sent.
      *
      * @example
      * await cluster.publish("room/7", "hello");
@@ -1421,8 +1421,8 @@ interface Cluster extends AsyncDisposable {
      * published, or a gap after it. Load your state after this call, and again after each gap.
      *
      * `timeoutMs` limits only the wait for the confirmation. `signal` ends that wait with `canceled`, and the loop without
-     * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable`,
-     * `overloaded`, and `not_supported` at a release before 0.6.0. The loop outlasts any outage, and throws `stopped` when
+     * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable` and
+     * `overloaded`. The loop outlasts any outage, and throws `stopped` when
      * its node stops or its client closes.
      *
      * @example
@@ -1494,8 +1494,7 @@ interface Cluster extends AsyncDisposable {
      * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
      * a step of 90 minutes, is refused unless the schedule has it already: `accepted` then rejects, and the schedule ends.
      *
-     * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
-     * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
+     * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`.
      *
      * @example
      * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
@@ -1831,7 +1830,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>> | undefined;
     /**
      * Up to 16 further alarms of each key, each with its own time and attempts. A name has up to 64 letters, digits, `_` and
-     * `-`, and begins with a letter. Needs nodes of 0.8.0 or later.
+     * `-`, and begins with a letter.
      *
      * A pending alarm waits while its name has no handler. To rename an alarm, keep the old name with a handler that sets the
      * new one, and cancel the old name wherever you set or cancel the new one. An empty handler drops the pending work.
@@ -1855,7 +1854,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     readonly maxConcurrentAlarms?: number | undefined;
     /**
      * Version of the state's type, up to 999,999,999. Raise it when you rename or change a field. Code of an older
-     * version never gets a state of this one. Above 1 it needs `migrate`, and nodes of 0.7.0 or later. Default 1.
+     * version never gets a state of this one. Above 1 it needs `migrate`. Default 1.
      */
     readonly version?: number | undefined;
     /**

@@ -18,7 +18,7 @@ type ErasedActor struct {
 	Alarms int
 	// Number of erased results that were kept for retries of calls with an id: see [ActorHandle.WithID].
 	IDs int
-	// Number of deleted queued calls. Nodes before 0.11.0 do not count them.
+	// Number of deleted queued calls.
 	QueuedCalls int
 	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour.
 	Found bool
@@ -32,8 +32,8 @@ type ErasedActor struct {
 //
 // A handler must not wait for the erasure of its own key. With the handler's context, that fails with [ErrConflict].
 //
-// It fails with [ErrInvalidArgument] for a key that is no actor, and with [ErrNotSupported] if the node or the key's
-// owner is older than 0.9.0. After any other error the actor may be partly erased: call it again.
+// It fails with [ErrInvalidArgument] for a key that is no actor. After any other error the actor may be partly erased:
+// call it again.
 func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error) {
 	// With waitsInQueue the client waits for a slow request, and does not send another. Of two requests, one could
 	// arrive after EraseActor has returned, and erase an actor that the caller has created again.
@@ -52,5 +52,5 @@ func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error
 	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
 	erased.QueuedCalls = int(response.GetQueuedCalls())
 	erased.Found = response.GetFound() || erased != ErasedActor{}
-	return erased, namingRelease(err, p.what, "0.9.0")
+	return erased, err
 }

@@ -12,10 +12,6 @@ import (
 )
 
 const (
-	// When listStates starts over, it skips the keys that sort before or at the last key that it has yielded. It starts
-	// over only if that key has at most this many bytes. PostgreSQL sorts by only the start of a long key and then by
-	// its hash, so a comparison with a longer key could skip keys that were not yielded yet.
-	maxResumeKeyBytes = 256
 	// Maximum keys with an unreadable state that the error of Actor.List names. Further such keys are only counted.
 	maxNamedKeys = 20
 )
@@ -119,23 +115,12 @@ func (u *unreadableStates) warn(client *Client) {
 }
 
 // listStates yields the entries under the prefix. It skips a key that equals the prefix, since an actor's id is never
-// empty. If the loop is so slow that the list's snapshot expires, the node continues with a new snapshot. A node before
-// 0.9.0 fails with ErrExpired instead. listStates then starts over, and skips the keys that it has already yielded. If
-// it has yielded no key since its last start, it yields the error, or it might never end.
+// empty. If the loop is so slow that the list's snapshot expires, the node continues with a new snapshot.
 func (c *Client) listStates(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		for last, hasExpired := prefix, true; hasExpired; {
-			start := last
-			hasExpired = false
-			for entry, err := range c.listEntries(ctx, prefix, proto.Bool(true)) {
-				switch {
-				case errors.Is(err, ErrExpired) && last != start && len(last) <= maxResumeKeyBytes:
-					hasExpired = true
-				case err != nil || entry.Key > start:
-					if last = entry.Key; !yield(entry, err) {
-						return
-					}
-				}
+		for entry, err := range c.listEntries(ctx, prefix, proto.Bool(true)) {
+			if (err != nil || entry.Key != prefix) && !yield(entry, err) {
+				return
 			}
 		}
 	}

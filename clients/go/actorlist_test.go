@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -53,13 +52,6 @@ func TestListYieldsMigratedActorsPageByPageAndNamesAStateThatDoesNotFit(t *testi
 	}
 	expect(t, len(proxy.seen("List")), 1)
 	expect(t, fmt.Sprint(list()), "[{a {1}} {b {2}} {c {3}}] <nil>")
-
-	// A snapshot expires only after a minute, so the proxy sends that error.
-	expired := reportAsNode(hedgerow.ErrExpired)
-	proxy.set("List", inTurn(pagesOfTwo, expired))
-	expect(t, fmt.Sprint(list()), "[{a {1}} {b {2}} {c {3}}] <nil>")
-	proxy.set("List", inTurn(pagesOfTwo, expired, pagesOfTwo, expired))
-	expect(t, fmt.Sprint(list()), "[{a {1}}] hedgerow: reported (expired)")
 
 	for state, code := range map[string]hedgerow.Code{
 		`{"takings":"much","__hedgerow_version":2}`: hedgerow.ErrHandlerFailed,
@@ -115,28 +107,6 @@ func TestOnlyAListOfActorsAsksTheNodeToRenewItsSnapshot(t *testing.T) {
 	reader := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}, DisableSharedRequests: true})
 	expect(t, []any{firstError(listed.List(ctx, reader)), <-renews}, "[<nil> true]")
 	expect(t, []any{firstError(reader.List(ctx, listed.Prefix)), <-renews}, "[<nil> false]")
-}
-
-func TestListWhoseSnapshotExpiresAfterALongKeyFails(t *testing.T) {
-	ctx, cluster := begin(t)
-	proxy := newNodeProxy(t, addresses[0])
-	reader := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}, DisableSharedRequests: true})
-	for keyBytes, want := range map[int]string{256: "[3 <nil>]", 257: "[2 hedgerow: reported (expired)]"} {
-		listed := shows
-		listed.Prefix = nameOf(t, keyBytes) + "/"
-		for _, id := range []string{"a", strings.Repeat("b", keyBytes-len(listed.Prefix)), "c"} {
-			must(cluster.Put(ctx, listed.Prefix+id, `{"revenue":1}`))
-		}
-		proxy.set("List", inTurn(pagesOfTwo, reportAsNode(hedgerow.ErrExpired)))
-		var count int
-		var last error
-		for _, last = range listed.List(ctx, reader) {
-			if last == nil {
-				count++
-			}
-		}
-		expect(t, []any{count, last}, want)
-	}
 }
 
 func TestListNeedsAClientAndAPrefix(t *testing.T) {

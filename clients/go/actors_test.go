@@ -8,13 +8,11 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	connectrpc "connectrpc.com/connect"
-	"google.golang.org/protobuf/proto"
 
 	"hedgerow"
 	pb "hedgerow/hedgerowv1"
@@ -145,20 +143,6 @@ func TestActorsAtANode(t *testing.T) {
 	t.Run("a panic of Migrate fails a read", func(t *testing.T) {
 		must(cluster.Put(ctx, "shows/3", `{"revenue":"much"}`))
 		expectError(t, errOf(shows.At(cluster, "3").State(ctx)), hedgerow.ErrHandlerFailed, "panic")
-	})
-	t.Run("a node that checks no versions is refused above version 1", func(t *testing.T) {
-		proxy := newNodeProxy(t, urls[0])
-		proxy.set("Attach", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
-			recorded := httptest.NewRecorder()
-			pass.ServeHTTP(recorded, r)
-			response := decode(recorded.Body.Bytes(), &pb.AttachResponse{})
-			response.ChecksStateVersions = nil
-			w.Header().Set("Content-Type", recorded.Header().Get("Content-Type"))
-			w.Write(must(proto.Marshal(response)))
-		})
-		err := errOf(tryAttach(ctx, proxy.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{showHandlers}}))
-		expectError(t, err, hedgerow.ErrNotSupported, "ignores the Version of a state: update the node")
-		attach(t, proxy.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{BankAccountHandlers}})
 	})
 }
 

@@ -24,7 +24,7 @@ import (
 // handler, unless you want the pending alarms to be dropped without their work.
 type Alarm[T any] string
 
-// Alarms has the handlers of up to 16 named alarms. [Alarm.Handle] makes one. All nodes need release 0.8.0 or later.
+// Alarms has the handlers of up to 16 named alarms. [Alarm.Handle] makes one.
 type Alarms[T any] []AlarmHandler[T]
 
 // AlarmHandler is the implementation of one named alarm.

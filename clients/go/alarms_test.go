@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -200,24 +198,6 @@ func TestNamedAlarmsAtANode(t *testing.T) {
 		expect(t, []any{string(must(send("show:charge"))), attempts.Load()}, "[[none] 3]")
 		expect(t, logged.count(`handler="alarm charge" key=retried/1`) > 0, true)
 		expectError(t, errOf(send("plainNow")), hedgerow.ErrHandlerFailed, "has no OnAlarm: add one, or set a named alarm")
-	})
-	t.Run("a process leaves a node that ignores its Alarms", func(t *testing.T) {
-		older := newNodeProxy(t, urls[0])
-		older.set("Attach", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
-			recorded := httptest.NewRecorder()
-			pass.ServeHTTP(recorded, r)
-			response := decode(recorded.Body.Bytes(), &pb.AttachResponse{})
-			response.RunsNamedAlarms = nil
-			w.Header().Set("Content-Type", recorded.Header().Get("Content-Type"))
-			w.Write(must(proto.Marshal(response)))
-		})
-		service.Close()
-		handlers := agendaHandlers()
-		err := errOf(tryAttach(t.Context(), older.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{handlers}}))
-		expectError(t, err, hedgerow.ErrNotSupported, "cannot run named Alarms: update the node to release 0.8.0")
-		expect(t, len(older.seen("Detach")), 1)
-		handlers.Alarms = nil
-		attach(t, older.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{handlers}})
 	})
 }
 

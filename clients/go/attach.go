@@ -53,16 +53,15 @@ type AttachConfig struct {
 	// If the cluster lacks a prefix of Actors or KeyStates, the others are served. See [AttachedNode.IsReady].
 	Background bool
 	// Handles the messages of [Client.SendToOwner] for the keys under these prefixes, in place of OnKey. Each such key has a
-	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, with
-	// [ErrNotFound] if the cluster lacks a prefix, and with [ErrNotSupported] at a node before release 0.6.0.
+	// stored state and an alarm. [Attach] fails with [ErrInvalidArgument] for a state's type that JSON cannot store, and
+	// with [ErrNotFound] if the cluster lacks a prefix.
 	KeyStates KeyStates
 	// Makes a panic in the handler of a message or a stream fail only that, with [ErrHandlerFailed], and logs the stack. By
 	// default such a panic ends the process, since the handler may have left its memory half changed.
 	RecoverHandlers bool
 	// Serves the methods of these actors. The rules of KeyStates apply, and no two prefixes of both fields may overlap.
 	Actors Actors
-	// Handles the streams of [Client.StreamToLeader] while this process leads. Calls run concurrently. With a handler of
-	// streams, [Attach] fails with [ErrNotSupported] at a node before release 0.7.0.
+	// Handles the streams of [Client.StreamToLeader] while this process leads. Calls run concurrently.
 	OnStream StreamHandler
 	// Handles the streams of [Client.StreamBroadcast]. Calls run concurrently.
 	OnStreamBroadcast StreamHandler
@@ -242,7 +241,7 @@ func (n *AttachedNode) stayAttached() {
 		settings, failure := n.requestAttachment()
 		if failure != nil {
 			n.report(attaching, failure)
-		} else if failure = n.refuseOlderNode(settings); failure == nil && newAttachment(n, settings).serve() {
+		} else if newAttachment(n, settings).serve() {
 			failures = 0
 		}
 		pause := backoff(failures, initialBackoff, maxBackoff)
@@ -274,9 +273,6 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 		settings, failure = send()
 	}
 	if failure != nil {
-		if failure.reason == reasonUnknownMethod {
-			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.endpoints[0].url)
-		}
 		return nil, failure
 	}
 	if wasWorker && !settings.GetIsWorker() {
@@ -287,29 +283,9 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 	return settings, nil
 }
 
-// refuseOlderNode detaches from a node that would ignore a part of the configuration, and reports and returns the error.
-func (n *AttachedNode) refuseOlderNode(settings *pb.AttachResponse) *Error {
-	problem := n.ignoredBy(settings)
-	if problem == "" || settings.GetIsWorker() {
-		return nil
-	}
-	n.detachUnused(settings)
-	failure := newError(ErrNotSupported, nil, "%s %s", n.endpoints[0].url, problem)
-	n.reportNow(attaching, failure)
-	return failure
-}
-
 // detachUnused ends an attachment that has no role yet. After a failure the attachment expires.
 func (n *AttachedNode) detachUnused(settings *pb.AttachResponse) {
 	_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
-}
-
-// ignoredBy returns the problem and its fix if an older node would ignore a part of the configuration, and otherwise "".
-func (n *AttachedNode) ignoredBy(settings *pb.AttachResponse) string {
-	if handlesStreams := n.config.OnStream != nil || n.config.OnStreamBroadcast != nil; handlesStreams && !settings.GetRelaysStreams() {
-		return "cannot pass streams to a process: update the node to release 0.7.0 or later"
-	}
-	return n.states.ignoredBy(settings)
 }
 
 // succeed ends the failures of these sources.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"runtime/pprof"
 	"slices"
 	"strings"
@@ -47,19 +46,6 @@ func TestAttachNamesTheFixOfEachMisuse(t *testing.T) {
 		expectError(t, held.Err(), hedgerow.ErrClaimLost, "does not own")
 	}
 	expect(t, []int{log.count("IsLeader stays false"), log.count("Owned stays false")}, "[1 1]")
-}
-
-func TestAttachToAnOlderReleaseNamesTheFlag(t *testing.T) {
-	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
-	}
-	t.Parallel()
-	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1)
-	defer stop()
-	expect(t, err, nil)
-	expectError(t, errOf(tryAttach(t.Context(), urls[0], hedgerow.AttachConfig{})), hedgerow.ErrNotSupported, "0.5.0 or later, with --attach")
-	withStates := hedgerow.AttachConfig{KeyStates: hedgerow.KeyStates{"games/": games}}
-	expectError(t, errOf(tryAttach(t.Context(), urls[0], withStates)), hedgerow.ErrNotSupported, "with --attach")
 }
 
 func TestAttachWaitsForItsNodeUntilItsDeadline(t *testing.T) {

@@ -133,7 +133,7 @@ func attemptError(ctx, attemptCtx context.Context, endpoint *endpoint, p policy,
 	if err == nil || err == errNotSent {
 		return err
 	}
-	return replaceOlderConflict(endpoint.attemptFailure(attemptCtx, timeout, err), p.conditions, endpoint.url)
+	return endpoint.attemptFailure(attemptCtx, timeout, err)
 }
 
 // queueTimeoutError is the error of an attempt whose time has ended in the client's queue. Its code says that nothing was

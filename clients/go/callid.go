@@ -32,8 +32,7 @@ func IDTTL(ttl time.Duration) IDOption {
 // after [ErrRejected], use a new id.
 //
 // The id has 1 to 256 bytes. A call that reuses an id with other data fails with [ErrConflict]. If the reply exceeds 64
-// KiB, the call fails with [ErrTooLarge], and nothing is stored. Nodes before release 0.8.0 refuse the call with
-// [ErrNotSupported].
+// KiB, the call fails with [ErrTooLarge], and nothing is stored.
 //
 // If the called node fails, the client retries the call, but only once: a call that crashes the process that handles it
 // could otherwise crash one pod after another. The client ends that retry before the id can expire.
@@ -45,7 +44,7 @@ func (c *Client) SendToOwnerOnce(ctx context.Context, key, id string, data []byt
 	ttl := cmp.Or(request.IdTtl.AsDuration(), defaultIDTTL)
 	p := policy{what: "SendToOwnerOnce", atMostOnce: true, hasCallID: true}
 	p.retryUntil = time.Now().Add(time.Duration(idRetryShare * float64(ttl)))
-	response, err := callSince(ctx, c, "0.8.0", p, api.SendToOwnerOnce, request)
+	response, err := call(ctx, c, p, api.SendToOwnerOnce, request)
 	return response.GetData(), err
 }
 

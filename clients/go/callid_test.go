@@ -133,7 +133,7 @@ func TestCallsWithAnID(t *testing.T) {
 			pass.ServeHTTP(w, r)
 		})
 		account := BankAccounts.At(connect(t, hedgerow.Config{Addresses: []string{proxy.URL}}), "old")
-		expectError(t, deposit(account.WithID("1")), hedgerow.ErrNotSupported, "update the nodes to 0.8.0 or later")
+		expectError(t, deposit(account.WithID("1")), hedgerow.ErrNotSupported, "update the node")
 		expect(t, must(account.State(ctx)), "{0}")
 	})
 }

@@ -19,7 +19,7 @@ const (
 	// Calls without a result from which a request counts as in flight for all of lateAfter. With fewer it is late sooner,
 	// in proportion: few calls gain little from a batch, and on a real network would wait a round trip for it.
 	fullLoadCalls = 40
-	// Time without batches after an address has refused one. An older node gets few useless requests, and its update is
+	// Time without batches after an address has refused one. A proxy gets few useless requests, and its correction is
 	// noticed soon.
 	refusalTime = time.Minute
 )

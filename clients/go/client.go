@@ -92,8 +92,6 @@ type Client struct {
 	duplicateLimit        duplicateLimit
 	// Whether ErrOverloaded was logged since a watch last opened. So many refused watches share one warning.
 	isWatchLimitLogged atomic.Bool
-	// The same for a node without topics, since a subscription last resumed.
-	isOlderNodeLogged atomic.Bool
 	// The same for an outage of subscriptions.
 	isTopicOutageLogged atomic.Bool
 	watchReads          watchReads

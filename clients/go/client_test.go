@@ -4,13 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"io"
 	"iter"
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -140,49 +138,4 @@ func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
 	config.TLS.RootCAs.AddCert(proxy.Certificate())
 	must(connect(t, config).Members(ctx))
-}
-
-// TEST_RELEASED is the command of the release 0.1.0 (104a0bd9), one word per line.
-func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
-	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
-	}
-	ctx, _ := begin(t)
-	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1, "--shards", "7")
-	t.Cleanup(stop)
-	client := connect(t, hedgerow.Config{Addresses: must(urls, err)})
-
-	held := must(client.Lock(ctx, "k", hedgerow.Lease(survivableLease)))
-	permit := must(client.Semaphore("k", 1).Acquire(ctx))
-	first := must(client.Put(ctx, "k", "1", hedgerow.Fence(held)))
-	must(client.Put(ctx, "k", "2", hedgerow.IfVersion(first.Version)))
-	expect(t, values(client.History(ctx, "k")), "[2 1]")
-	expect(t, firstError(client.WatchFrom(ctx, "k", first.ID)), nil)
-	expect(t, firstError(client.Keys(ctx, "")), nil)
-	must(client.Send(ctx, nil))
-	must(client.SendToOwner(ctx, "k", nil))
-	expect(t, len(must(client.Broadcast(ctx, nil))), 1)
-	for _, err := range []error{
-		errOf(client.Put(ctx, "k", "3", hedgerow.TTL(time.Hour))),
-		errOf(client.Put(ctx, "k", "3", hedgerow.Ephemeral())),
-		errOf(client.Delete(ctx, "k")),
-		errOf(client.Mirror(ctx, "k")),
-		firstError(client.List(ctx, "")),
-		client.Schedule(ctx, "k", "@daily", noJob),
-		client.Publish(ctx, "k", nil),
-		errOf(client.Subscribe(ctx, "k")),
-		errOf(connect(t, hedgerow.Config{Addresses: urls, Token: readOnlyToken}).Subscribe(ctx, "k")),
-	} {
-		expectError(t, err, hedgerow.ErrNotSupported, "update")
-	}
-	replaced := must(client.Put(ctx, "replaced", "1", hedgerow.NoAppend()))
-	expect(t, replaced.Version, fmt.Sprint("-@", replaced.Time.UnixMicro()))
-	entry, _, err := client.Get(ctx, "replaced")
-	expect(t, must(entry, err).Version, replaced.Version)
-	refusal := errOf(client.Put(ctx, "replaced", "2", hedgerow.NoAppend(), hedgerow.IfVersion(replaced.Version)))
-	expectError(t, refusal, hedgerow.ErrNotSupported, urls[0]+" is of an older release")
-	time.Sleep(survivableLease + time.Second)
-	expect(t, []error{held.Err(), permit.Err()}, "[<nil> <nil>]")
-	permit.Release()
-	must(client.Semaphore("k", 1).TryAcquire(ctx))
 }

@@ -58,11 +58,7 @@ func (c Code) Error() string { return string(c) }
 // errorReason tells errors with one code apart. The client branches on it, and never on a node's message.
 type errorReason string
 
-const (
-	reasonUnknownMethod errorReason = "unknown_method"
-	// No node sends this one: an older release has refused a cron expression.
-	reasonUnknownCronForm errorReason = "unknown_cron_form"
-)
+const reasonUnknownMethod errorReason = "unknown_method"
 
 // Error is the type of all errors of this package. After the end of a call's context, it also matches that context's
 // error.
@@ -128,8 +124,7 @@ func (e *Error) isPermanentRefusal(conditions []*pb.KeyCondition) bool {
 	if e.Code != ErrConflict {
 		return e.Code == ErrFenced
 	}
-	// Older releases name no key, and have one condition.
-	failed := slices.IndexFunc(conditions, func(each *pb.KeyCondition) bool { return e.Key == "" || e.Key == each.Key })
+	failed := slices.IndexFunc(conditions, func(each *pb.KeyCondition) bool { return e.Key == each.Key })
 	if failed < 0 || !e.hasCurrent {
 		return false
 	}
@@ -176,12 +171,8 @@ func nodeError(message string, detail *pb.ErrorDetail) *Error {
 		hasCurrent: detail.Current != nil,
 		isFromNode: true,
 	}
-	method := detail.Facts.GetMethod()
-	if detail.GetReason() == "" {
-		failure.reason, method = olderReason(failure.Code, message)
-	}
 	if failure.reason == reasonUnknownMethod {
-		return unknownMethodError(failure, method)
+		failure.Code, failure.Message = ErrNotSupported, message+": update the node"
 	}
 	return failure
 }

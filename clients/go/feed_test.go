@@ -150,7 +150,7 @@ func TestWatchesThatWaitForTheirReadFailWithTheCauseOfTheOutage(t *testing.T) {
 
 func TestReadsOfWatchesThatNoBatchCarriesTravelTwoAtATime(t *testing.T) {
 	simulateFeeds(t, hedgerow.Config{}, func(t *testing.T, node *feedNode, client *hedgerow.Client) {
-		node.set("BatchReads", refuse(hedgerow.ErrNotSupported, "an older release"))
+		node.set("BatchReads", refuse(hedgerow.ErrNotSupported, "no batches"))
 		node.set("Get", slowly(t, reply(&pb.GetResponse{Entries: []*pb.Entry{{Id: "-"}}})))
 		for i := range 6 {
 			go drain(client.Watch(t.Context(), fmt.Sprint(i)))

@@ -29,7 +29,7 @@ type streamFreshness struct {
 func (f *streamFreshness) freshUntil(elapsed *durationpb.Duration) time.Time {
 	now := time.Now()
 	if elapsed == nil {
-		return now.Add(untimedFreshness)
+		return now.Add(maxLag)
 	}
 	sentAt := f.sentAt.Add(time.Duration(float64(elapsed.AsDuration()-f.elapsed) * maxClockRate))
 	latest := now

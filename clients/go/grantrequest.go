@@ -118,8 +118,8 @@ func abandonedOf(ctx context.Context) <-chan struct{} {
 	return abandoned
 }
 
-// cancelWait asks the node to respond at once to the waiting request, whose context is ctx. After a failure, as at a
-// node of an older release, that request ends after canceledOpenTime. A timeout also moves the client to its next
+// cancelWait asks the node to respond at once to the waiting request, whose context is ctx. After a failure,
+// that request ends after canceledOpenTime. A timeout also moves the client to its next
 // node, which the canceled request does not.
 func (c *Client) cancelWait(ctx context.Context, waitID string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), canceledOpenTime)

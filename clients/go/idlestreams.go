@@ -14,7 +14,7 @@ import (
 const (
 	// Maximum streams of one AwaitStreams. Each message to an idle stream makes the others' ids travel again.
 	maxGroupStreams = 100
-	// Time for which streams read by themselves after AwaitStreams was refused, as it is at an older node.
+	// Time for which streams read by themselves after AwaitStreams was refused.
 	idleFallbackTime = 10 * time.Second
 	// Minimum timeout of the read after a slow AwaitStreams. The node's wait is added.
 	minReadTimeout = time.Second

@@ -71,8 +71,7 @@ type KeyState[T any] struct {
 	// must run before the call.
 	MaxConcurrentAlarms int
 	// Version of T, from 1 to 999,999,999. Default: 1. Raise it when you rename or convert a field. If a state was
-	// stored with a higher version, the step fails before its handler is called. For a Version above 1, all nodes need
-	// release 0.7.0 or later.
+	// stored with a higher version, the step fails before its handler is called.
 	Version int
 	// Converts the states of earlier versions. Required above version 1.
 	Migrate MigrateFunc

@@ -62,7 +62,7 @@ func (l *logTime) estimate() time.Time {
 	return l.reading.Add(age - age/20)
 }
 
-// validUntil reads the log's time unless it is known. It returns nil if the node reports none, as older releases do.
+// validUntil reads the log's time unless it is known. It returns nil if the node reports none.
 func (c *Client) validUntil(ctx context.Context, write policy) (*timestamppb.Timestamp, error) {
 	if known := c.logTime.validUntil(); known != nil {
 		return known, nil

@@ -14,7 +14,7 @@ type Reply struct {
 	Node string
 	Data []byte
 	// Not nil if the member has failed, as with [ErrHandlerFailed]. After [ErrOutcomeUnknown] or [ErrTimeout] it may have
-	// handled the message. At a node before release 0.7.0 every failure is ErrOutcomeUnknown.
+	// handled the message.
 	Err error
 }
 

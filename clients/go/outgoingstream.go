@@ -48,7 +48,7 @@ type Stream[R any] struct {
 }
 
 // StreamToLeader opens a stream to the leader's handler, such as [AttachConfig.OnStream]. The stream lasts until the
-// handler has returned, ctx ends, or [Stream.Close]. It fails with [ErrNotSupported] at a node before release 0.7.0.
+// handler has returned, ctx ends, or [Stream.Close].
 func (c *Client) StreamToLeader(ctx context.Context, options ...StreamOption) (*Stream[[]byte], error) {
 	all := streamOptionsOf(options)
 	if len(all.members) > 0 {
@@ -83,7 +83,7 @@ func (c *Client) StreamBroadcast(ctx context.Context, options ...StreamOption) (
 
 // openStream returns a side that runs. It counts as a call in progress until the node has freed the stream.
 func (c *Client) openStream(ctx context.Context, what string, request *pb.OpenStreamRequest) (*streamSide, error) {
-	opened, err := callSince070(ctx, c, policy{what: what, timeout: c.timeout}, api.OpenStream, request)
+	opened, err := call(ctx, c, policy{what: what, timeout: c.timeout}, api.OpenStream, request)
 	if err != nil {
 		return nil, err
 	}

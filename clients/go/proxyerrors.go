@@ -33,8 +33,7 @@ var neverForwarded = regexp.MustCompile(
 		`|^no healthy upstream` + // Envoy
 		`|No server is available to handle this request` + // HAProxy
 		`|503 Service Temporarily Unavailable</h1></center>\s*<hr><center>nginx` + // nginx
-		`|^no available server` + // Traefik
-		`|^the node is starting`, // a node of 0.1.0
+		`|^no available server`, // Traefik
 )
 
 func wasNeverForwarded(header http.Header, body []byte) bool {
@@ -71,7 +70,7 @@ func (e *endpoint) statusError(request *http.Request, response *http.Response, b
 	if status == http.StatusServiceUnavailable && wasNeverForwarded(response.Header, body) {
 		meaning.code = ErrUnavailable
 	}
-	// A proxy that was set up for 0.8.0 may pass only HedgerowService.
+	// A proxy may pass only HedgerowService by mistake.
 	if service := path.Base(path.Dir(request.URL.Path)); service != pb.HedgerowServiceName && status != http.StatusNotFound {
 		meaning.fix += "; if other calls work, route /" + service + "/ to a node too"
 	}

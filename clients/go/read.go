@@ -30,7 +30,7 @@ func entryOf(wire *pb.Entry) Entry {
 		Key:       wire.Key,
 		Value:     wire.Value,
 		ID:        wire.Id,
-		Version:   versionOf(wire),
+		Version:   wire.GetVersion(),
 		Time:      wire.Timestamp.AsTime(),
 		Deleted:   wire.Deleted,
 		TTL:       wire.Ttl.AsDuration(),
@@ -60,9 +60,6 @@ func (c *Client) History(ctx context.Context, key string) iter.Seq2[Entry, error
 	return paged(func(token string) ([]Entry, string, error) {
 		request := &pb.GetRequest{Key: key, Limit: -1, PageToken: &token}
 		page, err := call(ctx, c, policy{what: "History", limit: c.readCalls}, api.Get, request)
-		if err == nil {
-			err = checkContinuesPages(token, page)
-		}
 		return entriesOf(page.GetEntries()), page.GetNextPageToken(), err
 	})
 }

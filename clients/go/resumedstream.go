@@ -18,8 +18,6 @@ type resumedStream[Response any] struct {
 	open func(context.Context, *endpoint) responseStream[Response]
 	// Called if a stream fails before its first response. May be nil.
 	onOutage func(*Error)
-	// Reports whether the next node continues after a failure that is not transient. May be nil.
-	outlasts func(*Error) bool
 	// Whether a node has responded. Until then the address may be wrong, and the stream fails after giveUpAt.
 	isEstablished bool
 	giveUpAt      time.Time
@@ -115,9 +113,8 @@ func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) 
 		r.refusals++
 		return nil
 	}
-	mayResume := failure.isTransient() || (r.outlasts != nil && r.outlasts(failure))
 	hasTriedAll := failures >= len(c.endpoints)-1
-	if !mayResume || (!r.isEstablished && !r.neverGivesUp && hasTriedAll && time.Now().After(r.giveUpAt)) {
+	if !failure.isTransient() || (!r.isEstablished && !r.neverGivesUp && hasTriedAll && time.Now().After(r.giveUpAt)) {
 		return failure
 	}
 	if !hasResponded && r.onOutage != nil {

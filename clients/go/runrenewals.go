@@ -12,7 +12,7 @@ var runRenewals = &sharedRenewals{maxSharedRuns, (*Client).renewRuns}
 
 // renewRuns renews attempts by RenewRuns.
 func (c *Client) renewRuns(p policy, claims []*claim) ([]renewalOutcome, error) {
-	if c.schedules.route.isRefused() {
+	if c.schedules.runService.isRefused() {
 		return nil, errRenewAlone
 	}
 	request := &pb.RenewRunsRequest{}
@@ -20,7 +20,7 @@ func (c *Client) renewRuns(p policy, claims []*claim) ([]renewalOutcome, error) 
 		request.Runs = append(request.Runs, cl.grant.renewal.(*pb.RenewRunRequest))
 	}
 	defer c.schedules.measureRenewal(time.Now())
-	response, err := callRunService(context.Background(), c.schedules.route, p, pb.RunServiceClient.RenewRuns, request)
+	response, err := callRunService(context.Background(), c.schedules.runService, p, pb.RunServiceClient.RenewRuns, request)
 	if len(response.GetRenewals()) < len(claims) {
 		return nil, cmp.Or(err, errRenewAlone)
 	}

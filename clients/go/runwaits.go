@@ -16,8 +16,8 @@ import (
 // still has space is aborted, and its schedules are sent again with the new ones. Otherwise each schedule would soon
 // have a request of its own.
 type runWaits struct {
-	route  *runServiceRoute
-	logger *slog.Logger
+	runService *runServiceCalls
+	logger     *slog.Logger
 
 	mu     sync.Mutex
 	unsent map[*runWaiter]bool
@@ -103,7 +103,7 @@ func (w *runWaits) send(ctx context.Context, request *runWaitRequest) {
 	for _, waiter := range request.waiters {
 		message.Schedules = append(message.Schedules, waiter.schedule)
 	}
-	response, err := callRunService(ctx, w.route, policy{what: "schedules", wait: maxWait}, pb.RunServiceClient.AwaitRuns, message)
+	response, err := callRunService(ctx, w.runService, policy{what: "schedules", wait: maxWait}, pb.RunServiceClient.AwaitRuns, message)
 	if w.apply(request, response, err) {
 		w.logger.Warn("a schedule cannot run: trying again", "error", err)
 	}

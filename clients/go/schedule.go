@@ -95,9 +95,8 @@ const (
 	// No node has responded yet. The schedule sends an AcquireRun that does not wait for a due time, so the program
 	// learns of a mistake, such as a wrong expression, at once.
 	loopNew loopState = iota
-	// The nodes do not accept the expression yet, as with @every while one of them has an older release. The schedule
-	// waits in an AcquireRun of its own, since a request that it shares with other schedules would not return the
-	// reason.
+	// The node has not stored the expression yet. The schedule waits in an AcquireRun of its own, since a request that
+	// it shares with other schedules would not return the reason.
 	loopUndeclared
 	// No node has begun an attempt for this schedule that it has not received. The schedule waits until it is due.
 	loopIdle
@@ -121,9 +120,8 @@ type grantedAttempt struct {
 //
 // Schedule blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
 // returns and logs an error if this client already runs a schedule with this name, or if its first request is refused,
-// for example for a wrong expression. In two cases it logs warnings and waits instead:
-// while the client's access token does not allow the schedule's name, and while the
-// expression has @every or L and a node has a release before 0.6.0.
+// for example for a wrong expression. While the client's access token does not allow the schedule's name, it logs
+// warnings and waits instead.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
 	s := &schedule{
 		client: c, caller: ctx, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
@@ -174,10 +172,6 @@ func (s *schedule) run(ctx context.Context) error {
 	var outage failureFilter
 	for !hasEnded(ctx) {
 		granted, err := s.awaitAttempt(ctx)
-		isOlderNode := err != nil && asError(err).reason == reasonUnknownCronForm
-		if isOlderNode {
-			err = newError(ErrNotSupported, nil, "@every and L need nodes of release 0.6.0: update the nodes")
-		}
 		switch {
 		case err == nil:
 			outage = nil
@@ -185,7 +179,7 @@ func (s *schedule) run(ctx context.Context) error {
 				s.awaitAttemptEnd(func() { s.attempt(ctx, granted) })
 			}
 		case hasEnded(ctx):
-		case s.state == loopNew && !isOlderNode && asError(err).needsCorrection() && !asError(err).isOutsideScope():
+		case s.state == loopNew && asError(err).needsCorrection() && !asError(err).isOutsideScope():
 			return err
 		default:
 			if outage.admit(asError(err)) {
@@ -366,7 +360,7 @@ func (c *Client) RunSchedule(ctx context.Context, name string) (*RunStatus, erro
 }
 
 // PauseSchedule makes the whole cluster skip a schedule's times until ResumeSchedule. A running attempt continues, but
-// is not retried. It fails with ErrNotSupported while a member has a release before 0.5.0.
+// is not retried.
 func (c *Client) PauseSchedule(ctx context.Context, name string) (*ScheduleStatus, error) {
 	p := policy{what: "PauseSchedule", writes: true, firstAttemptTime: max(c.timeout/2, minAttemptTime)}
 	response, err := call(ctx, c, p, api.PauseSchedule, &pb.PauseScheduleRequest{Name: name})

@@ -27,7 +27,7 @@ const (
 // starts of attempts and reports of outcomes. Without the limits, thousands of due schedules would open a connection
 // each. A job counts towards no limit while it runs, so a long job delays no other.
 type scheduleSet struct {
-	route            *runServiceRoute
+	runService       *runServiceCalls
 	waits            runWaits
 	starts, finishes callLimit
 
@@ -39,11 +39,11 @@ type scheduleSet struct {
 }
 
 func newScheduleSet(c *Client) *scheduleSet {
-	route := newRunServiceRoute(c)
+	runService := &runServiceCalls{client: c}
 	return &scheduleSet{
-		route:  route,
-		waits:  runWaits{route: route, logger: c.logger, unsent: map[*runWaiter]bool{}},
-		starts: make(callLimit, maxRunCalls), finishes: make(callLimit, maxRunCalls),
+		runService: runService,
+		waits:      runWaits{runService: runService, logger: c.logger, unsent: map[*runWaiter]bool{}},
+		starts:     make(callLimit, maxRunCalls), finishes: make(callLimit, maxRunCalls),
 		byName: map[string]map[*schedule]context.Context{},
 	}
 }
@@ -80,7 +80,7 @@ func (set *scheduleSet) remove(s *schedule) {
 func (set *scheduleSet) sharesWaits() bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	return set.count > maxRunsAlone && !set.route.isRefused()
+	return set.count > maxRunsAlone && !set.runService.isRefused()
 }
 
 // enterStart waits until the client may start another attempt. It returns false if ctx ends first. After true, the

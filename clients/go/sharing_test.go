@@ -12,7 +12,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"path"
 	"strings"
 	"sync"
@@ -328,26 +327,6 @@ func TestBatchWithoutResultsIsOneAttemptOfEachCall(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestOlderNodeServesQueuedCallsAlone(t *testing.T) {
-	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
-	}
-	ctx, _ := begin(t)
-	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1)
-	t.Cleanup(stop)
-	p := startProxy(t, must(urls, err)[0])
-	client := connect(t, hedgerow.Config{Addresses: []string{p.url}})
-	must(client.Put(ctx, "k", "v"))
-	expectNoErrors(t, together(t, client, 4, func(i int) error { return errOf(client.TryLock(ctx, nameOf(t, i))) }))
-	reader := connect(t, hedgerow.Config{Addresses: []string{p.url}, Token: readOnlyToken})
-	get := func(int) error { return expectValue(ctx, reader, "k", "v") }
-	expectNoErrors(t, together(t, reader, 4, get))
-	reader.TakeSlots(time.Hour) // after the refusal no call queues
-	expectNoErrors(t, start(4, get)())
-	requests := p.requests()
-	expect(t, []int{requests["BatchClaims"], requests["BatchReads"], requests["Get"]}, "[1 1 8]")
 }
 
 func TestCallsShareRequestOnlyWithTheSameToken(t *testing.T) {

@@ -65,7 +65,7 @@ type SpillStore struct {
 // Spill opens the spill store of this name at the node that the client calls, and creates it if it does not exist. Behind a
 // load balancer another call may reach another node: to share a store, pass its [SpillStore.Handle] to [Client.FindSpill].
 //
-// It fails with [ErrOtherLimit] if the store exists with other limits, and with [ErrNotSupported] before release 0.7.0.
+// It fails with [ErrOtherLimit] if the store exists with other limits.
 func (c *Client) Spill(ctx context.Context, name string, options ...SpillOption) (*SpillStore, error) {
 	if strings.HasPrefix(name, spillHandlePrefix) {
 		return nil, usageError("Spill: the name is the handle of a store: pass it to FindSpill")
@@ -76,7 +76,7 @@ func (c *Client) Spill(ctx context.Context, name string, options ...SpillOption)
 			return nil, err
 		}
 	}
-	response, err := callSince070(ctx, c, policy{what: "Spill"}, api.SpillOpen, request)
+	response, err := call(ctx, c, policy{what: "Spill"}, api.SpillOpen, request)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (c *Client) Spill(ctx context.Context, name string, options ...SpillOption)
 // FindSpill returns an existing spill store, or fails with [ErrNotFound]. A [SpillStore.Handle] works at any node, and a
 // name only at the node that has created the store.
 func (c *Client) FindSpill(ctx context.Context, nameOrHandle string) (*SpillStore, error) {
-	response, err := callSince070(ctx, c, policy{what: "FindSpill"}, api.SpillFind, &pb.SpillFindRequest{Store: nameOrHandle})
+	response, err := call(ctx, c, policy{what: "FindSpill"}, api.SpillFind, &pb.SpillFindRequest{Store: nameOrHandle})
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (s *SpillStore) Close() error {
 	if s.isFreed.Load() {
 		return nil
 	}
-	_, err := callSince070(context.Background(), s.client, policy{what: "Close"}, api.SpillFree, &pb.SpillFreeRequest{Handle: s.handle})
+	_, err := call(context.Background(), s.client, policy{what: "Close"}, api.SpillFree, &pb.SpillFreeRequest{Handle: s.handle})
 	if err == nil {
 		s.isFreed.Store(true)
 	}
@@ -147,7 +147,7 @@ func (s *SpillStore) Close() error {
 }
 
 func (s *SpillStore) find(ctx context.Context) (*pb.SpillFindResponse, error) {
-	return callSince070(ctx, s.client, policy{what: "Stats"}, api.SpillFind, &pb.SpillFindRequest{Store: s.handle})
+	return call(ctx, s.client, policy{what: "Stats"}, api.SpillFind, &pb.SpillFindRequest{Store: s.handle})
 }
 
 // prepareRead flushes the open writers, so a read misses no record that was appended before it.
@@ -174,7 +174,7 @@ func moveRecords[Request, Response any](
 ) (Response, error) {
 	p.timeout, p.endsAtOverload = s.client.recordsTimeout, true
 	for refusals := 0; ; refusals++ {
-		response, err := callSince070(ctx, s.client, p, method, request)
+		response, err := call(ctx, s.client, p, method, request)
 		if err == nil || asError(err).Code != ErrOverloaded || hasEnded(ctx) {
 			return response, err
 		}

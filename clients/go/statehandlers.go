@@ -76,24 +76,6 @@ func (h *stateHandler) declaration(prefix string) *pb.StateHandler {
 	}
 }
 
-// ignoredBy names a feature that the handlers use and the node is too old for, as in "cannot run named Alarms: …". It
-// returns "" if the node supports all their features.
-func (handlers stateHandlers) ignoredBy(node *pb.AttachResponse) string {
-	for _, h := range handlers {
-		switch {
-		case !node.GetRunsSteps(): // such a node would deliver messages without the states of their keys
-			return "cannot run the steps of KeyStates: update the node to release 0.6.0 or later"
-		case h.namedAlarms != nil && !node.GetRunsNamedAlarms():
-			return "cannot run named Alarms: update the node to release 0.8.0 or later"
-		case h.version > 1 && !node.GetChecksStateVersions():
-			return "ignores the Version of a state: update the node to release 0.7.0 or later"
-		case h.maxAlarms != 0 && !node.GetChecksStateVersions():
-			return "ignores MaxConcurrentAlarms: update the node to release 0.7.0 or later"
-		}
-	}
-	return ""
-}
-
 // run calls the handler for a message or alarm that the node has delivered. It returns the handler's reply, and the
 // changes that the node must store.
 func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) ([]byte, *pb.StepChange, error) {

@@ -69,7 +69,7 @@ func (s *streamSide) takeUnsent(batch *batchBuilder) (isLast, ok bool) {
 // write repeats a request until the node accepts it. It returns false if no further request may follow.
 func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) bool {
 	for {
-		response, err := callSince070(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
+		response, err := call(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
 		switch {
 		case err != nil:
 			s.end(s.brokenError(asError(err)))
@@ -101,7 +101,7 @@ func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
 
 // read returns nil if the call has failed for good, and then ends the stream.
 func (s *streamSide) read(ctx context.Context, request *pb.ReadStreamRequest, spent time.Duration) *pb.ReadStreamResponse {
-	response, err := callSince070(ctx, s.client, s.pollPolicy(spent), api.ReadStream, request)
+	response, err := call(ctx, s.client, s.pollPolicy(spent), api.ReadStream, request)
 	if err != nil {
 		s.end(s.brokenError(asError(err)))
 		return nil

@@ -37,8 +37,8 @@ type TopicMessage struct {
 // Concurrent calls share requests.
 //
 // It fails with [ErrInvalidArgument] for an empty topic, with [ErrTooLarge] for a topic above 1,024 bytes or data above
-// 256 KiB, and with [ErrOverloaded] if too many calls wait. At a node of an older release it fails with
-// [ErrNotSupported]. It is never sent twice: after [ErrOutcomeUnknown], [ErrTimeout], [ErrCanceled] or [ErrStopped],
+// 256 KiB, and with [ErrOverloaded] if too many calls wait.
+// It is never sent twice: after [ErrOutcomeUnknown], [ErrTimeout], [ErrCanceled] or [ErrStopped],
 // subscribers may have got it.
 func (c *Client) Publish(ctx context.Context, topic string, data []byte) error {
 	if err := checkTopic(topic); err != nil {
@@ -94,7 +94,7 @@ type Subscription struct {
 // or a gap after it, so load the topic's state only now. It outlasts any outage, and lasts until ctx ends or it is closed.
 //
 // The wait for the confirmation has the client's timeout, and fails like a read. A wrong topic fails as in
-// [Client.Publish], and a node of an older release with [ErrNotSupported].
+// [Client.Publish].
 func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, error) {
 	if err := checkTopic(topic); err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 	context.AfterFunc(ctx, func() { stop(); stopWait() }) // the program need not call Close after the end of its context
 	s := &Subscription{client: c, topic: topic, ctx: ctx, close: func() { cancel(errSubscriptionClosed) }}
 	s.responses = resumedStream[pb.SubscribeResponse]{
-		client: c, what: "Subscribe", open: s.resume, onOutage: s.logOutage, outlasts: s.outlasts,
+		client: c, what: "Subscribe", open: s.resume, onOutage: s.logOutage,
 		isEstablished: true, hasResponded: true,
 	}
 	waiting, endWait := context.WithTimeout(ctx, c.timeout)
@@ -158,26 +158,14 @@ func (s *Subscription) resume(ctx context.Context, e *endpoint) responseStream[p
 
 // logOutage warns once for all subscriptions, after the client's timeout without a node. A refusal has its own warning.
 func (s *Subscription) logOutage(failure *Error) {
-	c, isRefusal := s.client, failure.Code == ErrOverloaded || failure.Code == ErrNotSupported
+	c, isRefusal := s.client, failure.Code == ErrOverloaded
 	if s.isReopened && !isRefusal && time.Since(s.interruptedAt) >= c.timeout && !c.isTopicOutageLogged.Swap(true) {
 		c.logger.Warn("subscriptions have no node, and miss messages: trying again", "error", failure)
 	}
 }
 
-// outlasts lets the subscription pass a node of an older release, as during an update of the cluster.
-func (s *Subscription) outlasts(failure *Error) bool {
-	if failure.Code != ErrNotSupported {
-		return false
-	}
-	if !s.client.isOlderNodeLogged.Swap(true) {
-		s.client.logger.Warn("a node has no topics, and refuses a subscription: trying again", "error", failure)
-	}
-	return true
-}
-
 func (s *Subscription) accept(response *pb.SubscribeResponse) {
 	if s.isReopened {
-		s.client.isOlderNodeLogged.Store(false)
 		s.client.isTopicOutageLogged.Store(false)
 	}
 	s.hasGap = response.Gap || (s.isReopened && !response.GetResumed())

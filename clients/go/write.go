@@ -151,7 +151,7 @@ func (w *write) conditions(request any) []*pb.KeyCondition {
 	return txn.GetConditions()
 }
 
-// versioned is an entry, or the response to a write.
+// versioned is the response to a write.
 type versioned interface {
 	GetId() string
 	GetVersion() string
@@ -189,7 +189,7 @@ func resultOf[Response versioned](response Response, err error) (Result, error) 
 	if response.GetTimestamp() == nil {
 		return Result{}, newError(ErrOutcomeUnknown, nil, "the response has no timestamp, so no node sent it: %s", addressFix)
 	}
-	return Result{ID: response.GetId(), Version: versionOf(response), Time: response.GetTimestamp().AsTime()}, nil
+	return Result{ID: response.GetId(), Version: response.GetVersion(), Time: response.GetTimestamp().AsTime()}, nil
 }
 
 // Put adds a version to a key. The database has committed it when Put returns.

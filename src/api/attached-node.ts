@@ -80,11 +80,11 @@ export interface AttachHandlers {
   readonly onSend?: Handler<SendContext<AttachedClient>> | undefined;
   /** Handles `broadcast`, in every process that has this handler. */
   readonly onBroadcast?: Handler<HandlerContext<AttachedClient>> | undefined;
-  /** Handles `streamToLeader` while this process leads. Its context is the leader's fence. Needs a node of 0.7.0. */
+  /** Handles `streamToLeader` while this process leads. Its context is the leader's fence. */
   readonly onStream?: StreamHandler<LeaderStreamContext> | undefined;
   /**
    * Handles `streamBroadcast`, in every process that has this handler. Of several at one node, the oldest one's replies
-   * count. Needs a node of 0.7.0.
+   * count.
    */
   readonly onStreamBroadcast?: StreamHandler<AttachedStreamContext> | undefined;
   /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */

@@ -307,7 +307,7 @@ export interface Cluster extends AsyncDisposable {
    * or client arrive in the order of its calls, and never twice.
    *
    * Throws `invalid_argument`, `too_large`, `canceled`, `stopped`. A client also throws `unavailable`, `overloaded`,
-   * `not_supported` at a release before 0.6.0, and `timeout` or `outcome_unknown` if the message may have been sent.
+   * and `timeout` or `outcome_unknown` if the message may have been sent.
    *
    * @example
    * await cluster.publish("room/7", "hello");
@@ -318,8 +318,8 @@ export interface Cluster extends AsyncDisposable {
    * published, or a gap after it. Load your state after this call, and again after each gap.
    *
    * `timeoutMs` limits only the wait for the confirmation. `signal` ends that wait with `canceled`, and the loop without
-   * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable`,
-   * `overloaded`, and `not_supported` at a release before 0.6.0. The loop outlasts any outage, and throws `stopped` when
+   * an error. Throws `invalid_argument`, `too_large`, `timeout`, `stopped`. A client also throws `unavailable` and
+   * `overloaded`. The loop outlasts any outage, and throws `stopped` when
    * its node stops or its client closes.
    *
    * @example
@@ -395,8 +395,7 @@ export interface Cluster extends AsyncDisposable {
    * Throws `invalid_argument`, also for a name that the same node or client still runs. A misleading expression, as with
    * a step of 90 minutes, is refused unless the schedule has it already: `accepted` then rejects, and the schedule ends.
    *
-   * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`. With `L` or
-   * `@every` the schedule logs warnings and waits while a node has a release before 0.6.0.
+   * `cron` has five fields, where the day `L` is a month's last, or is an interval such as `@every 30s`.
    *
    * @example
    * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };

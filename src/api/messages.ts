@@ -77,7 +77,7 @@ export interface StreamContext {
 export interface SendToOwnerOptions extends CallOptions {
   /**
    * Calls of one key with this id take effect once, and all get the first reply or rejection. The same id with another
-   * message is a `conflict`. At most 256 bytes. Needs a key with a state, and nodes of 0.8.0 or later. An id that is
+   * message is a `conflict`. At most 256 bytes. Needs a key with a state. An id that is
    * given as undefined is refused. A rejection is final for its id: to try again after one, use a new id.
    */
   readonly id?: string;

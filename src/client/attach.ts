@@ -14,8 +14,7 @@ import { WEB_PLATFORM } from "./connect.ts";
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
- * With `actors` or `keyStates` it throws `not_found` if the cluster lacks a prefix, and `not_supported` at a node before
- * 0.6.0, or before 0.7.0 for a `version`. A handler of streams also needs 0.7.0.
+ * With `actors` or `keyStates` it throws `not_found` if the cluster lacks a prefix.
  * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example

@@ -60,9 +60,7 @@ function leavable(call: ProtocolCall): ProtocolCall {
 
 export function clientOf(calls: Calls, clock: Clock): ProtocolClient {
   const functions = (method: DescMethod) =>
-    BATCH_METHODS.includes(method)
-      ? null
-      : checked(method, functionOf(calls, clock, method));
+    BATCH_METHODS.includes(method) ? null : checked(method, functionOf(calls, clock, method));
   return protocolClientOf(functions);
 }
 

@@ -3,8 +3,6 @@ import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
 import type { Cluster } from "../api/cluster.ts";
 import type { LogEntry } from "../api/keys.ts";
 import { HedgerowError } from "../errors.ts";
-import { compareUtf8 } from "../hashing/node.ts";
-import { exceeds } from "../limits.ts";
 import type { Logger } from "../observe/logger.ts";
 import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
@@ -12,11 +10,6 @@ import { stateDecoderOf } from "./actor-handle.ts";
 import { checkedActor } from "./checked-actor.ts";
 import { RENEWS_SNAPSHOT } from "./renews-snapshot.ts";
 
-/**
- * A list that starts again skips the keys up to its last one, but only if that key has at most this many bytes.
- * PostgreSQL may sort longer keys by their hashes, so the list could skip the wrong ones.
- */
-const MAX_RESUME_KEY_BYTES = 256;
 /** Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones. */
 const MAX_NAMED_KEYS = 20;
 
@@ -85,8 +78,7 @@ class UnreadableStates {
 
 /**
  * Yields the entries under the prefix, except a key that equals it, since an id is never empty. A scan's snapshot
- * lasts only a minute, so the node renews it for a slow loop. A node before 0.9.0 fails with `expired` instead. The
- * scan then starts again, and skips the keys that it has already yielded.
+ * lasts only a minute, so the node renews it for a slow loop.
  */
 async function* entriesUnder(
   cluster: Pick<Cluster, "scan">,
@@ -94,19 +86,5 @@ async function* entriesUnder(
   options: CallOptions,
 ): AsyncGenerator<LogEntry, void, undefined> {
   const renewing = { ...options, [RENEWS_SNAPSHOT]: true };
-  let last = prefix;
-  for (;;) {
-    const start = last;
-    try {
-      for await (const entry of cluster.scan(prefix, renewing)) {
-        if (compareUtf8(entry.key, start) <= 0) continue;
-        last = entry.key;
-        yield entry;
-      }
-      return;
-    } catch (error) {
-      const canContinue = last !== start && !exceeds(last, MAX_RESUME_KEY_BYTES);
-      if (!HedgerowError.is(error, "expired") || !canContinue) throw error;
-    }
-  }
+  for await (const entry of cluster.scan(prefix, renewing)) if (entry.key !== prefix) yield entry;
 }

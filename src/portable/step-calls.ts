@@ -53,7 +53,7 @@ export class StepCalls {
     const delayMs = alarmAtMs - this.timeMs;
     if (!(delayMs <= MAX_ALARM_DELAY_MS))
       throw usageError("setAlarmAt: the time is invalid: give a Date at most 50 years ahead");
-    this.#record(name, { alarmAtMs, alarmInMs: Math.max(0, delayMs) }); // an older node reads only the delay
+    this.#record(name, { alarmAtMs, alarmInMs: Math.max(0, delayMs) }); // the test helpers read the delay
   }
 
   cancelAlarm(name?: string): void {

@@ -27,7 +27,6 @@ import {
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BatchError, BatchErrorSchema, LeaderHintSchema } from "../gen/hedgerow/v1/peer_pb.ts";
 import { hintFromWire, hintToWire } from "./leader-hint.ts";
-import { olderReasonOf } from "./older-texts.ts";
 import { isProxyStatus, proxyError } from "./proxy-error.ts";
 
 // Converts between HedgerowErrors and errors of the protocols and of the connection. No other file does.
@@ -54,7 +53,7 @@ const FOREIGN_CODES: Readonly<Record<Code, ErrorCode>> = {
   [Code.Unauthenticated]: "unauthenticated",
 };
 
-/** The reason on the wire of an error that has none. Only older releases send no reason. */
+/** The reason on the wire of an error that has none. */
 const OTHER_REASON = "other";
 
 /** Codes that fetch throws before it sends the request. ECONNRESET and EPROTO also occur during a call. */
@@ -159,7 +158,7 @@ function detailOf(error: ConnectError): HedgerowError | null {
       ...(detail.key !== "" && { key: detail.key }),
       ...(detail.lost && { lost: lostFromWire(detail.lost) }),
       ...(detail.rejection && { rejection: rejectionFromWire(detail.rejection) }),
-      ...reasonFromWire(detail.code, error.rawMessage, detail),
+      ...reasonFromWire(detail),
     });
   }
   return null;
@@ -228,7 +227,7 @@ export function fromBatchError(error: BatchError): HedgerowError {
     current: error.current,
     ...(error.lost && { lost: lostFromWire(error.lost) }),
     ...(error.rejection && { rejection: rejectionFromWire(error.rejection) }),
-    ...reasonFromWire(code, error.message, error),
+    ...reasonFromWire(error),
   };
   return new HedgerowError(code, error.message, extras);
 }
@@ -294,14 +293,12 @@ function reasonToWire({ reason, facts }: HedgerowError): Pick<BatchError, "reaso
 }
 
 /** Keeps a reason of a newer release, since a node may have to pass it on. */
-function reasonFromWire(
-  code: ErrorCode,
-  message: string,
-  { reason = "", facts }: Pick<ErrorDetail, "reason" | "facts">,
-): Pick<ErrorExtras, "reason" | "facts"> {
-  if (reason === "") return olderReasonOf(code, message);
+function reasonFromWire({
+  reason,
+  facts,
+}: Pick<ErrorDetail, "reason" | "facts">): Pick<ErrorExtras, "reason" | "facts"> {
   return {
-    reason: reason === OTHER_REASON ? undefined : (reason as ErrorReason),
+    reason: !reason || reason === OTHER_REASON ? undefined : (reason as ErrorReason),
     facts: facts && {
       ...(facts.method !== "" && { method: facts.method }),
       ...(facts.why !== "" && { why: facts.why }),
@@ -343,7 +340,7 @@ export function unknownMethodError(
   return new HedgerowError(code, message, { reason: "unknown_method", facts: { method } });
 }
 
-/** Whether a node lacks the called method, as an older release may. Handlers throw the same codes for other reasons. */
+/** Whether a node lacks the called method, as the last release may. Handlers throw the same codes for other reasons. */
 export function isUnknownMethod(error: unknown): boolean {
   return HedgerowError.is(error) && error.reason === "unknown_method";
 }

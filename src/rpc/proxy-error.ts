@@ -24,7 +24,6 @@ const NEVER_FORWARDED: readonly RegExp[] = [
   /No server is available to handle this request/, // HAProxy
   /503 Service Temporarily Unavailable<\/h1><\/center>\s*<hr><center>nginx/, // nginx
   /^no available server/, // Traefik
-  /^the node is starting/, // a node of 0.1.0
 ];
 
 /** Retry delay of a failure that is not retried. Longer than any call waits. */

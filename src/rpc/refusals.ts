@@ -22,8 +22,7 @@ export function isPermanentRefusal(
   conditions: readonly Condition[] = [],
 ): boolean {
   if (code !== "conflict") return code === "fenced";
-  // Older releases name no key, and have one condition.
-  const failed = conditions.find((condition) => key === undefined || condition.key === key);
+  const failed = conditions.find((condition) => condition.key === key);
   if (failed === undefined || current === undefined) return false;
   return failed.version !== "" && failed.version !== NO_APPEND_ID;
 }

@@ -34,7 +34,6 @@ export async function callTestNode<Result = unknown>(
   const { code, message, details } = body as Refusal;
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute) throw new HedgerowError(code, message);
-  const problem = "the command hedgerow is older than this client";
-  const release = route.startsWith("ring-named-alarm") ? "0.9.0" : "0.6.0";
-  throw new HedgerowError("not_supported", `${problem}: install release ${release} or later`);
+  const problem = "the command hedgerow lacks this call";
+  throw new HedgerowError("not_supported", `${problem}: install the client's release`);
 }

@@ -115,7 +115,7 @@ export interface NodeError {
   readonly retryDelayMs?: number;
   readonly rejection?: Rejection;
   readonly lost?: LostRecords;
-  /** Default "other". A node before 0.9.0 sends "". */
+  /** Default "other". */
   readonly reason?: string;
   readonly facts?: ErrorFacts;
 }

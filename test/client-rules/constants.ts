@@ -212,7 +212,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "time without batches after an address has refused one",
       ms: 60_000,
-      why: "An older node gets few useless requests, and its update is noticed soon.",
+      why: "A proxy gets few useless requests, and its correction is noticed soon.",
       typescript: "call-queue.ts REFUSED_MS",
       python: "_transport/call_queue.py _UNSUPPORTED_PAUSE",
       go: "refusalTime",
@@ -524,26 +524,10 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "time without shared requests for schedules after a refusal",
       ms: 60_000,
-      why: "An updated node is used soon, and an older one gets few useless requests.",
-      typescript: "run-service-route.ts REFUSED_FOR_MS",
-      python: "run_service_route.py _REFUSED_TIME",
+      why: "A proxy gets few useless requests, and its correction is noticed soon.",
+      typescript: "run-service-calls.ts REFUSED_FOR_MS",
+      python: "run_service_calls.py _REFUSED_TIME",
       go: "runsRefusedTime",
-    },
-    {
-      what: "time between a proxy's error for a shared request and the check of its route",
-      ms: 500,
-      why: "An outage causes few checks, and a missing route costs an attempt little of its lease.",
-      typescript: "run-service-route.ts CHECK_DELAY_MS",
-      python: "run_service_route.py _CHECK_DELAY",
-      go: "routeCheckDelay",
-    },
-    {
-      what: "timeout of each request of that check",
-      ms: 2_000,
-      why: "A busy node may need a second, and a silent one must not delay the next check for long.",
-      typescript: "run-service-route.ts PROBE_TIMEOUT_MS",
-      python: "run_service_route.py _PROBE_TIMEOUT",
-      go: "routeProbeTimeout",
     },
     {
       what: "attempts that start at once, and outcomes that are reported at once",
@@ -620,14 +604,6 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxLag",
     },
     {
-      what: "maximum age of a synced mirror's copy, at a node that does not time its responses",
-      ms: 11_000,
-      why: "Such a node sends a heartbeat after 8 quiet seconds.",
-      typescript: "stream-freshness.ts UNTIMED_MS",
-      python: "_older.py UNTIMED_FRESHNESS",
-      go: "untimedFreshness",
-    },
-    {
       what: "age of a feed's baseline above which the delay of `opened` counts as lag",
       ms: 100_000,
       why: "Clocks may drift by 1 %, so an older baseline may hide more than a second.",
@@ -688,7 +664,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "time of single streams after a refused feed",
       ms: 60_000,
-      why: "An older node gets few useless requests, and its update is noticed soon.",
+      why: "A proxy gets few useless requests, and its correction is noticed soon.",
       typescript: "client-feeds.ts FEED_REFUSED_MS",
       python: "_watches/address_feeds.py _FALLBACK_TIME",
       go: "refusalTime",
@@ -950,14 +926,6 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxNamedAlarms",
     },
     {
-      what: "maximum bytes of a key after which a list of actors continues at an older node",
-      count: 256,
-      why: "PostgreSQL sorts by 600 characters and then by hash, and needs two for an escaped character.",
-      typescript: "actor-list.ts MAX_RESUME_KEY_BYTES",
-      python: "listing.py _MAX_RESUME_KEY_BYTES",
-      go: "maxResumeKeyBytes",
-    },
-    {
       what: "maximum unreadable keys that a list of actors names in its error",
       count: 20,
       why: "A list's memory and its error stay small, also if no state fits.",
@@ -1018,7 +986,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "time for which streams read by themselves after a refused AwaitStreams",
       ms: 10_000,
-      why: "An older node gets few useless requests, and a short refusal costs little CPU time.",
+      why: "A lasting refusal causes few useless requests, and a short refusal costs little CPU time.",
       typescript: "idle-streams.ts FALLBACK_MS",
       python: "idle_streams.py _FALLBACK_TIME",
       go: "idleFallbackTime",

@@ -1,9 +1,9 @@
-// The commands that start the runners, with today's clients or with those of an older release.
+// The commands that start the runners, with today's clients or with those of a release.
 import { cp, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { $ } from "bun";
 import { installPythonClient } from "../kit/python.ts";
-import { type Release, RELEASE_FAB46E51, RELEASES } from "../kit/released.ts";
+import { type Release, RELEASES } from "../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
@@ -45,30 +45,4 @@ async function extractWithRunners(release: Release, folder: string): Promise<voi
     .map((name) => `clients/go/${name}`);
   for (const path of ["test/client-rules", "test/kit/seeds.ts", ...goRunner])
     await cp(join(ROOT, path), join(folder, path), { recursive: true });
-  if (release === RELEASE_FAB46E51) await replaceOnce(join(folder, "clients/go/claim.go"));
-}
-
-/** Go's simulated time stands still while a goroutine waits in a `sync.Once`. The replacement waits on a channel. */
-async function replaceOnce(path: string): Promise<void> {
-  const source = (await Bun.file(path).text()).replace(
-    /endOnce +sync\.Once/,
-    "endOnce channelOnce",
-  );
-  const type = `
-type channelOnce struct {
-	begin sync.Once
-	done  chan struct{}
-}
-
-func (o *channelOnce) Do(f func()) {
-	isFirst := false
-	o.begin.Do(func() { isFirst, o.done = true, make(chan struct{}) })
-	if isFirst {
-		f()
-		close(o.done)
-	}
-	<-o.done
-}
-`;
-  await Bun.write(path, source + type);
 }

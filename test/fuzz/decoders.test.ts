@@ -97,7 +97,6 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "tls/pem.ts": "files.test.ts",
   "workers/prefix-workers.ts": "worker-routes.test.ts",
   "rpc/message-wire.ts": "plain-codec.test.ts",
-  "rpc/older-texts.ts": "matches an error's message with patterns, which cannot fail",
   "rpc/proxy-error.ts": "client-answers.test.ts",
   "rpc/server.ts": "peer-wire.test.ts",
   "peers/link/frames.ts": "stream-frames.test.ts",

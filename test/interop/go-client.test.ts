@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { $ } from "bun";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { startDev, startProcess } from "../kit/cli/serve-kit.ts";
-import { RELEASE_104A0BD9 } from "../kit/released.ts";
 import { BINARY, callApi } from "../process/processes.ts";
 import { blocksOf } from "../repo/docs/manual.ts";
 import { buildWithGoClient, GO_CLIENT } from "./go-kit.ts";
@@ -24,7 +23,7 @@ describe("go test -race", () => {
   let report = "";
   let exitCode = 0;
   beforeAll(async () => {
-    const env = { TEST_BINARY: BINARY, TEST_RELEASED: await RELEASE_104A0BD9.binary() };
+    const env = { TEST_BINARY: BINARY };
     const tested = await $`go test -race -vet off -count 1 -parallel 8 -v . 2>&1`
       .cwd(GO_CLIENT)
       .env({ ...process.env, ...env })

@@ -3,7 +3,6 @@ import { describe, expect, test } from "bun:test";
 import { createClient } from "../../src/client/client.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_0BEBC475 } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { BINARY } from "../process/processes.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -17,15 +16,15 @@ const ENDLESS_SECONDS = 3_600;
 
 const commandOf = preparedDrivers(JOB_DRIVERS);
 
-async function proxyBefore(binary: string): Promise<CountingProxy> {
-  return new CountingProxy((await serve(await testFolder(), [], [binary])).url);
+async function startProxy(): Promise<CountingProxy> {
+  return new CountingProxy((await serve(await testFolder(), [], [BINARY])).url);
 }
 
 describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
   test(
     "idle schedules share their requests, and need no descriptor or thread each",
     async () => {
-      await using proxy = await proxyBefore(BINARY);
+      await using proxy = await startProxy();
       const driver = new JobDriver(commandOf(language), proxy.url, 0, ["idle-", 300, "@yearly"]);
       const waiting = () => proxy.awaitedTogether.size + (proxy.open.AcquireRun ?? 0);
       await until("all schedules wait", () => waiting() >= 300, PATIENCE_MS);
@@ -40,7 +39,7 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
   test(
     "endless jobs all begin at their first attempt, also after lost responses, and share their renewals",
     async () => {
-      await using proxy = await proxyBefore(BINARY);
+      await using proxy = await startProxy();
       proxy.grantsToLose = 3;
       const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, [
         "job-",
@@ -83,7 +82,7 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
   test(
     "if the token's scope loses a name, the other schedules still share their waits, and the name returns with the scope",
     async () => {
-      await using proxy = await proxyBefore(BINARY);
+      await using proxy = await startProxy();
       const driver = new JobDriver(
         commandOf(language),
         proxy.url,
@@ -106,42 +105,6 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
       expect(proxy.refused.AwaitRuns).toBe(refusedWaits);
       proxy.nameOutsideScope = null;
       await until("the name is in a shared wait again", () => isShared("foreign-0"), PATIENCE_MS);
-    },
-    2 * PATIENCE_MS,
-  );
-
-  test(
-    "behind a proxy without a route to RunService, each schedule waits and renews by itself",
-    async () => {
-      await using proxy = await proxyBefore(BINARY);
-      proxy.lacksRunService = true;
-      const group = ["job-", 24, "@every 2s"] as const;
-      const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, group);
-      const allRun = () => driver.begun.size === 24 && proxy.renewedAlone.size === 24;
-      await until("all jobs run", allRun, PATIENCE_MS);
-      expect(proxy.refused.AwaitRuns ?? proxy.refused.RenewRuns).toBeGreaterThan(0);
-      expect(driver.troubles).toEqual([]);
-      expect(driver.process.stderr).toMatch(/^.*each schedule makes its own.*\n$/);
-    },
-    2 * PATIENCE_MS,
-  );
-
-  test(
-    "at a node of 0.8.0, each schedule waits and renews by itself",
-    async () => {
-      await using proxy = await proxyBefore(await RELEASE_0BEBC475.binary());
-      const driver = new JobDriver(commandOf(language), proxy.url, ENDLESS_SECONDS, [
-        "job-",
-        24,
-        "@every 2s",
-      ]);
-      await until(
-        "all jobs run",
-        () => driver.begun.size === 24 && proxy.renewedAlone.size === 24,
-        PATIENCE_MS,
-      );
-      expect(driver.troubles).toEqual([]);
-      expect(driver.process.stderr).toBe("");
     },
     2 * PATIENCE_MS,
   );

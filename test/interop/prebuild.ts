@@ -5,7 +5,7 @@ import { $ } from "bun";
 import { DRIVERS as GROWTH_DRIVERS } from "../../bench/cases/growth/things.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
-import { LAST_RELEASE, RELEASE_0BEBC475, RELEASES } from "../kit/released.ts";
+import { LAST_RELEASE, RELEASES } from "../kit/released.ts";
 import { preparePrograms } from "../values/programs.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
@@ -44,7 +44,7 @@ const drivers = [
 ];
 for (const prepare of drivers.flatMap((each) => Object.values(each))) await inFolder(prepare);
 for (const release of [undefined, LAST_RELEASE]) await preparePrograms(release);
-for (const release of [undefined, RELEASE_0BEBC475]) await buildGoCaller(release);
+await buildGoCaller();
 await buildGoProgram(here("go/default-zone.go"));
 await GROWTH_DRIVERS.Go(join(import.meta.dir, "../.."));
 await $`${process.execPath} ${here("../repo/docs/go-programs.ts")}`;

@@ -7,7 +7,6 @@ import { attach } from "../../src/client/node.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_0BEBC475 } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { prepareCallers } from "./replaced-texts/callers.ts";
 import { FOR_OTHER_ERRORS, startTextRelay, type Texts } from "./replaced-texts/text-relay.ts";
@@ -34,15 +33,30 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
   "a put without a store": { call: "put", at: "bare", code: "not_supported", says: "--store" },
   "a conflict": { call: "put", at: "full", code: "conflict", says: "version" },
   "a failed handler": { call: "send", at: "full", code: "handler_failed", says: "no ink" },
-  "an unknown attach": { call: "attach", at: "lacking", code: "not_supported", says: "0.5.0" },
-  "an unknown stream": { call: "stream", at: "lacking", code: "not_supported", says: "0.7.0" },
-  "an unknown spill store": { call: "spill", at: "lacking", code: "not_supported", says: "0.7.0" },
+  "an unknown attach": {
+    call: "attach",
+    at: "lacking",
+    code: "not_supported",
+    says: "update the node",
+  },
+  "an unknown stream": {
+    call: "stream",
+    at: "lacking",
+    code: "not_supported",
+    says: "update the node",
+  },
+  "an unknown spill store": {
+    call: "spill",
+    at: "lacking",
+    code: "not_supported",
+    says: "update the node",
+  },
   "an unknown read": {
     call: "spill",
     at: "lacking",
     token: "ro",
     code: "not_supported",
-    says: "0.7.0",
+    says: "update the node",
   },
 };
 
@@ -86,27 +100,22 @@ async function misjudged(
     const line = lines[i] ?? "";
     const isLacking = at === "lacking";
     const part = isLacking || texts === "real" ? says : FOR_OTHER_ERRORS;
-    const asksForUpdate = /update|0\.\d+\.0/.test(line);
+    const asksForUpdate = line.includes("update");
     const isRight = line.startsWith(`${code}: `) && line.includes(part);
     return isRight && asksForUpdate === isLacking ? [] : [[name, line]];
   });
   return Object.fromEntries(wrong);
 }
 
-test("today's clients judge a node's errors by their reasons, and those of 0.8.0 by their real texts", async () => {
-  const [today, released] = await Promise.all([prepareCallers(), prepareCallers(RELEASE_0BEBC475)]);
+test("the clients judge a node's errors by their reasons, whatever their texts", async () => {
+  const callers = await prepareCallers();
   await using nodes = await startNodes();
-  for (const [language, command] of Object.entries(today)) {
+  for (const [language, command] of Object.entries(callers)) {
     expect(await misjudged(command, nodes, "real"), language).toEqual({});
     expect(await misjudged(command, nodes, "replaced"), language).toEqual({});
-    // The negative control. Only these two are right, since their codes decide alone.
+    // The negative control. Without its reason, a missing method looks like any other refusal.
     const wrong = await misjudged(command, nodes, "replaced, without reasons");
-    const right = Object.keys(REFUSALS).filter((name) => !(name in wrong));
-    expect(right, language).toEqual(["a conflict", "a failed handler"]);
+    const lacking = Object.keys(REFUSALS).filter((name) => REFUSALS[name]?.at === "lacking");
+    expect(Object.keys(wrong), language).toEqual(lacking);
   }
-  // A release knows only its own reads by their texts, and today's nodes have them all.
-  for (const [language, command] of Object.entries(released))
-    expect(await misjudged(command, nodes, "real"), language).toEqual({
-      "an unknown read": expect.stringMatching(/^forbidden: /),
-    });
 }, 600_000);

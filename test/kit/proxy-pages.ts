@@ -33,7 +33,6 @@ export const NEVER_FORWARDED = {
   "nginx at a limit, or as an ingress without pods": {
     page: "<html>\r\n<head><title>503 Service Temporarily Unavailable</title></head>\r\n<body>\r\n<center><h1>503 Service Temporarily Unavailable</h1></center>\r\n<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n",
   },
-  "a starting node of the oldest release": { page: "the node is starting: try again\n" },
 } as const satisfies Record<string, ProxyPage>;
 
 /** The pages after which a node may have executed the call. */

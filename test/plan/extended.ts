@@ -72,7 +72,6 @@ const SCOPED_CLIENTS = "test/interop/scoped-clients.test.ts";
 const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
-const OLDER_ENDINGS = "test/client-rules/long/older-endings.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const CLIENT_RUNTIMES = inFolder("repo/long", "go-versions", "python-versions");
 const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
@@ -125,7 +124,7 @@ const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-hist
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
 const STARVED_JOBS = "test/interop/starved-jobs.test.ts";
-const SCHEDULES_BEHIND_NGINX = "test/interop/schedules-behind-nginx.test.ts";
+const ACTOR_COMMANDS_BEHIND_NGINX = "test/interop/actor-commands-behind-nginx.test.ts";
 const LOCKS_BEHIND_NGINX = "test/interop/locks-behind-nginx.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
@@ -155,7 +154,6 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAKE_TIMERS,
   FROZEN_NODE,
   CLIENT_INSTALLERS,
-  OLDER_ENDINGS,
   OLDEST_BUN,
   CLIENT_RUNTIMES,
   MEASURED,
@@ -172,7 +170,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   FAILING_ALARMS,
   JOBS_DUE_TOGETHER,
   STARVED_JOBS,
-  SCHEDULES_BEHIND_NGINX,
+  ACTOR_COMMANDS_BEHIND_NGINX,
   LOCKS_BEHIND_NGINX,
   DELETED_ACTORS,
   BULK_TRIALS,
@@ -227,7 +225,7 @@ const GATE: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   schedules: {
-    files: [JOBS_DUE_TOGETHER, SCHEDULES_BEHIND_NGINX],
+    files: [JOBS_DUE_TOGETHER, ACTOR_COMMANDS_BEHIND_NGINX],
     lanes: 1,
     needs: ["nginx", ...CLIENT_NEEDS],
   },
@@ -392,7 +390,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     files: [
       ...inFolder("process", "releases/*", "released-holds"),
       ...OLDER_NODES,
-      OLDER_ENDINGS,
       ...inFolder("repo/package", "released", "types"),
       "test/values/values.test.ts",
       "test/unit/node/slow/released.test.ts",
@@ -402,8 +399,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       TRANSPORTS,
       inSource("keys lock members messaging peers rpc schedules spill states store topics"),
       "src/**/older-*.ts",
-      "clients/go/older.go",
-      `${PYTHON}/_older.py`,
       "proto/**",
       "lib/**",
     ].flat(),

@@ -19,9 +19,8 @@ import { atEnd } from "../kit/at-end.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_0BEBC475, RELEASE_DD91C41B } from "../kit/released.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
-import { failureOf, until } from "../kit/wait.ts";
+import { failureOf } from "../kit/wait.ts";
 
 const FLAGS = ["--attach", "--shards", "3", "--state-prefix", "shows/"];
 const QUIET = { logger: silentLogger, timeoutMs: 60_000 };
@@ -158,26 +157,16 @@ describe.each([
   });
 });
 
-test("a page whose snapshot has expired continues after its key only on request, and never at a node of 0.8.0", async () => {
+test("a page whose snapshot has expired continues after its key only on request", async () => {
   const prefix = "shows/";
   // This position is beyond the table's end.
   const cursor = { at: 2 ** 51, snapshot: { after: "shows/a", startedAt: 0 } };
   const page = { prefix, pageToken: formatCursor(cursor, prefix) };
   const renewing = { ...page, [RENEWS_SNAPSHOT]: true };
-  const clientAt = async (program?: string[]) => {
-    const client = connect((await serve(await testFolder(), FLAGS, program)).url, QUIET);
-    atEnd(() => client.close());
-    for (const id of ["a", "b"]) await client.put(prefix + id, "{}");
-    return client;
-  };
-  const client = await clientAt();
+  await using client = connect((await serve(await testFolder(), FLAGS)).url, QUIET);
+  for (const id of ["a", "b"]) await client.put(prefix + id, "{}");
   expect(await failureOf(client.list(page))).toMatchObject({ code: "expired" });
   expect((await client.list(renewing)).entries).toMatchObject([{ key: "shows/b" }]);
-
-  const atOlderNode = await clientAt([await RELEASE_0BEBC475.binary()]);
-  expect(await failureOf(atOlderNode.list(renewing))).toMatchObject({ code: "expired" });
-  const listed = await Array.fromAsync(atOlderNode.listActors(Unversioned), ({ id }) => id);
-  expect(listed).toEqual(["a", "b"]);
 }, 600_000);
 
 test("a token whose scope reads a prefix lists its actors over several pages, and no others", async () => {
@@ -222,20 +211,4 @@ test("a token with only the right to call calls actors, also with an id and from
   ])
     expect(await failureOf(refused())).toMatchObject({ code: "forbidden" });
   expect(await service.actor(Unversioned, "7").state()).toMatchObject({ takings: 7 });
-});
-
-test("a node of 0.6.0 is refused for a version, and serves an actor without one", async () => {
-  const folder = await testFolder();
-  const program = [await RELEASE_DD91C41B.binary()];
-  const { url } = await serve(folder, FLAGS, program);
-  expect(await failureOf(attach(url, { ...QUIET, actors: [Show] }))).toMatchObject({
-    code: "not_supported",
-    message: expect.stringContaining("checks no versions"),
-  });
-  const attached = await attach(url, { ...QUIET, actors: [Unversioned] });
-  atEnd(() => attached.close());
-  const show = attached.actor(Unversioned, "7");
-  const before = Date.now();
-  expect(await show.endIn(50)).toBeWithin(before, Date.now() + 1_000);
-  await until("the alarm", async () => (await show.state()).endedAt >= before);
 });

@@ -6,7 +6,6 @@ import { attach, connect } from "../../src/client/node.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_0BEBC475 } from "../kit/released.ts";
 import { failureOf } from "../kit/wait.ts";
 import { Subscription } from "./subscriptions.ts";
 import { ALARM_TOKENS } from "./troubled-alarms.ts";
@@ -45,14 +44,4 @@ test("eraseActor forgets one actor with its alarms and ids, and needs the right 
   });
   expect([await pay("1"), await pay("10")]).toEqual([5, 5]);
   expect(await failureOf(service.eraseActor("plain"))).toMatchObject({ code: "invalid_argument" });
-}, 180_000);
-
-test("at a node of 0.8.0, eraseActor names the release that it needs, and changes nothing", async () => {
-  await using cluster = connect(await serveActors([await RELEASE_0BEBC475.binary()]), OPTIONS);
-  await cluster.put("subs/1", "{}");
-  expect(await failureOf(cluster.eraseActor("subs/1"))).toMatchObject({
-    code: "not_supported",
-    message: "eraseActor: the node is of an older release: update the nodes to 0.9.0 or later",
-  });
-  expect((await cluster.getEntry("subs/1"))?.value).toBe("{}");
 }, 180_000);

@@ -133,11 +133,7 @@ func (n *Node) post(route, argument string) (body testResponse, err error) {
 		return body, err
 	}
 	if lacksRoute := body.Code == hedgerow.ErrNotFound && body.Details != nil; lacksRoute {
-		release := "0.6.0"
-		if strings.HasPrefix(route, namedAlarmRoute) {
-			release = "0.9.0"
-		}
-		return testResponse{}, fmt.Errorf("the command hedgerow is older than this client: install release %s or later", release)
+		return testResponse{}, errors.New("the command hedgerow lacks this call: install the client's release")
 	}
 	return body, errors.New(body.Message)
 }

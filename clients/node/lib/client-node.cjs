@@ -3884,25 +3884,7 @@ function decodeReply(reply, fail) {
   return result;
 }
 
-// src/hashing/node.ts
-var MAX_WEIGHT = 2 ** 32 - 1;
-function compareUtf8(a, b) {
-  const units = Math.min(a.length, b.length);
-  for (let at = 0;at < units; at++) {
-    const difference = rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
-    if (difference !== 0)
-      return difference;
-  }
-  return a.length - b.length;
-}
-function rank(unit) {
-  if (unit < 55296)
-    return unit;
-  return unit < 57344 ? unit + 8192 : unit - 2048;
-}
-
 // src/portable/actor-list.ts
-var MAX_RESUME_KEY_BYTES = 256;
 var MAX_NAMED_KEYS = 20;
 function listActors(cluster, logger, declaration, options) {
   const actor = checkedActor("listActors", declaration);
@@ -3958,23 +3940,9 @@ class UnreadableStates {
 }
 async function* entriesUnder(cluster, prefix, options) {
   const renewing = { ...options, [RENEWS_SNAPSHOT]: true };
-  let last = prefix;
-  for (;; ) {
-    const start = last;
-    try {
-      for await (const entry of cluster.scan(prefix, renewing)) {
-        if (compareUtf8(entry.key, start) <= 0)
-          continue;
-        last = entry.key;
-        yield entry;
-      }
-      return;
-    } catch (error) {
-      const canContinue = last !== start && !exceeds(last, MAX_RESUME_KEY_BYTES);
-      if (!HedgerowError.is(error, "expired") || !canContinue)
-        throw error;
-    }
-  }
+  for await (const entry of cluster.scan(prefix, renewing))
+    if (entry.key !== prefix)
+      yield entry;
 }
 
 // src/concurrency/waiting-list.ts
@@ -4362,6 +4330,13 @@ function closeAtSignals(client, closed) {
   onAbort(closed, () => signaledClients?.delete(client));
 }
 
+// src/portable/erased-actor.ts
+function erasedActorOf(response) {
+  const { hadState = false, alarms = 0, ids = 0, queuedCalls = 0 } = response;
+  const found = response.found === true || hadState || alarms + ids + queuedCalls > 0;
+  return { found, hadState, alarms, ids, ...queuedCalls > 0 && { queuedCalls } };
+}
+
 // src/runtime/reject-after-tick.ts
 async function rejectAfterTick(clock, error) {
   await sleep(clock, 0);
@@ -4668,53 +4643,6 @@ function hintFromWire(hint) {
   return { address: hint.address, token, released: hint.released };
 }
 
-// src/rpc/older-texts.ts
-var UNKNOWN_METHOD2 = /^nothing is served at \S*\/(\w*)|^\S*\/(\w*) cannot be called in a batch$/;
-var UNKNOWN_READ = /HedgerowService\/(Subscribe|SpillFind|SpillFetch) |ActorService\/(\w+)/;
-var UNKNOWN_CRON_FORM = /(@every|the last day of the month,) is not supported|is not a cron expression/;
-var BARE_TIMEOUT = /not done within \d+ ms$/;
-var WHY_NOT_DONE = /\((.*)\)$/;
-var WHY_LOST = /^.* is lost: (.*)/;
-var OTHER_LIMIT = /exists with limits\.(\w+) ([\d.]+)/;
-var STATE_PREFIXES = / \(the cluster has "[^"\s]+"(?:, "[^"\s]+")*\)|, only for "[^"\s]+"(?: and \d+ more)?/g;
-function olderReasonOf(code, message) {
-  const { reason, facts } = reasonByCode(code, message) ?? {};
-  const foreignParts = foreignPartsIn(message);
-  return { reason, facts: foreignParts.length === 0 ? facts : { ...facts, foreignParts } };
-}
-function foreignPartsIn(text) {
-  return text.match(STATE_PREFIXES) ?? [];
-}
-function reasonByCode(code, message) {
-  switch (code) {
-    case "not_supported":
-    case "not_found":
-    case "forbidden": {
-      const match = (code === "forbidden" ? UNKNOWN_READ : UNKNOWN_METHOD2).exec(message);
-      return match && { reason: "unknown_method", facts: { method: match[1] ?? match[2] } };
-    }
-    case "invalid_argument":
-      return UNKNOWN_CRON_FORM.test(message) ? { reason: "unknown_cron_form" } : null;
-    case "timeout":
-    case "not_acquired": {
-      if (BARE_TIMEOUT.test(message))
-        return { reason: "deadline" };
-      const match = WHY_NOT_DONE.exec(message);
-      return match && { reason: "deadline", facts: { why: match[1] } };
-    }
-    case "claim_lost": {
-      const match = WHY_LOST.exec(message);
-      return match && { reason: "claim_ended", facts: { why: match[1] } };
-    }
-    case "other_limit": {
-      const match = OTHER_LIMIT.exec(message);
-      return match && { reason: "limit_differs", facts: { limit: match[1], value: match[2] } };
-    }
-    default:
-      return null;
-  }
-}
-
 // src/rpc/proxy-error.ts
 var MEANINGS = {
   400: ["invalid_argument", "see its log"],
@@ -4732,8 +4660,7 @@ var NEVER_FORWARDED = [
   /^no healthy upstream/,
   /No server is available to handle this request/,
   /503 Service Temporarily Unavailable<\/h1><\/center>\s*<hr><center>nginx/,
-  /^no available server/,
-  /^the node is starting/
+  /^no available server/
 ];
 var NEVER_MS = 2 ** 32 - 1;
 function isProxyStatus(status) {
@@ -4854,7 +4781,7 @@ function detailOf(error) {
       ...detail.key !== "" && { key: detail.key },
       ...detail.lost && { lost: lostFromWire(detail.lost) },
       ...detail.rejection && { rejection: rejectionFromWire(detail.rejection) },
-      ...reasonFromWire(detail.code, error.rawMessage, detail)
+      ...reasonFromWire(detail)
     });
   }
   return null;
@@ -4921,11 +4848,12 @@ function reasonToWire({ reason, facts }) {
   const fields = { method, why, limit, value, foreignParts: [...foreignParts] };
   return { reason: reason ?? OTHER_REASON, facts: import_protobuf2.create(ErrorFactsSchema, fields) };
 }
-function reasonFromWire(code, message, { reason = "", facts }) {
-  if (reason === "")
-    return olderReasonOf(code, message);
+function reasonFromWire({
+  reason,
+  facts
+}) {
   return {
-    reason: reason === OTHER_REASON ? undefined : reason,
+    reason: !reason || reason === OTHER_REASON ? undefined : reason,
     facts: facts && {
       ...facts.method !== "" && { method: facts.method },
       ...facts.why !== "" && { why: facts.why },
@@ -5252,26 +5180,6 @@ function notANodeError(url) {
 }
 function reasonOf(thrown) {
   return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
-}
-
-// src/portable/erased-actor.ts
-function erasedActorOf(response) {
-  const { hadState = false, alarms = 0, ids = 0, queuedCalls = 0 } = response;
-  const found = response.found === true || hadState || alarms + ids + queuedCalls > 0;
-  return { found, hadState, alarms, ids, ...queuedCalls > 0 && { queuedCalls } };
-}
-
-// src/client/cluster/actor-erasure.ts
-async function eraseActor(client, request, options) {
-  try {
-    return erasedActorOf(await client.eraseActor(request, callOf(options)));
-  } catch (cause) {
-    if (!isUnknownMethod(cause))
-      throw cause;
-    const problem = "eraseActor: the node is of an older release";
-    const fix = "update the nodes to 0.9.0 or later";
-    throw new HedgerowError("not_supported", `${problem}: ${fix}`, { cause });
-  }
 }
 
 // src/observe/logger.ts
@@ -5809,7 +5717,7 @@ var import_connect5 = require("@connectrpc/connect");
 function isPermanentRefusal({ code, key, current }, conditions = []) {
   if (code !== "conflict")
     return code === "fenced";
-  const failed = conditions.find((condition) => key === undefined || condition.key === key);
+  const failed = conditions.find((condition) => condition.key === key);
   if (failed === undefined || current === undefined)
     return false;
   return failed.version !== "" && failed.version !== NO_APPEND_ID;
@@ -6826,7 +6734,7 @@ function protocolClientOf(callOf) {
 }
 
 // src/client/transport/calls.ts
-var import_protobuf9 = require("@bufbuild/protobuf");
+var import_protobuf8 = require("@bufbuild/protobuf");
 var import_wkt9 = require("@bufbuild/protobuf/wkt");
 
 // src/rpc/acknowledgement.ts
@@ -7000,7 +6908,7 @@ function inCurrentContext(work) {
 }
 
 // src/client/transport/attempt-sender.ts
-var import_protobuf5 = require("@bufbuild/protobuf");
+var import_protobuf4 = require("@bufbuild/protobuf");
 
 // src/client/transport/idle-timeout.ts
 var IDLE_TIMEOUT_MS = 12000;
@@ -7070,34 +6978,6 @@ function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
   }
 }
 
-// src/client/transport/older-releases.ts
-var import_protobuf4 = require("@bufbuild/protobuf");
-
-// src/portable/version-text.ts
-function versionOf({ id, timestamp }) {
-  return id === NO_APPEND_ID ? `-@${timestamp}` : id;
-}
-
-// src/client/transport/older-releases.ts
-function fillVersions(response) {
-  for (const each of versionsIn(response))
-    each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
-}
-function versionsIn(response) {
-  if (import_protobuf4.isMessage(response, PutResponseSchema))
-    return [response];
-  if (import_protobuf4.isMessage(response, GetResponseSchema))
-    return response.entries;
-  return import_protobuf4.isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
-}
-function attemptError(error, request, url) {
-  const { ifVersion } = request ?? {};
-  if (error.current !== NO_APPEND_ID || !ifVersion?.startsWith(`${NO_APPEND_ID}@`))
-    return error;
-  const problem = `put: ${url} is of an older release, which cannot compare versions of noAppend puts`;
-  return new HedgerowError("not_supported", `${problem}: update the node`);
-}
-
 // src/client/transport/watch-stream.ts
 class SingleStream {
   header;
@@ -7116,7 +6996,6 @@ class SingleStream {
       this.onEnded();
       return "ended";
     }
-    fillVersions(value);
     return value;
   }
   close() {
@@ -7246,7 +7125,7 @@ class AttemptSender {
       const input = fromArray([request]);
       return await connectionTo(connection).stream(method, signal, undefined, headers, input);
     }
-    const message = import_protobuf5.create(method.input, request);
+    const message = import_protobuf4.create(method.input, request);
     const response = await plainStream(connection, method, message, signal, headers);
     return response;
   }
@@ -7776,19 +7655,13 @@ function needsPages({ limit, pageToken }) {
   return pageToken === undefined && (limit > 1n || limit === -1n);
 }
 async function* pagesOf(request, send) {
-  let lastId;
   for (let pageToken = "";; ) {
     const page = await send({ ...request, pageToken });
-    const { entries, nextPageToken } = page;
-    if (nextPageToken === undefined && lastId !== undefined) {
-      const last = entries.findIndex(({ id }) => id === lastId);
-      page.entries = last === -1 ? [] : entries.slice(last + 1);
-    }
+    const { nextPageToken } = page;
     yield page;
-    if (nextPageToken === undefined || nextPageToken === "")
+    if (!nextPageToken)
       return;
     pageToken = nextPageToken;
-    lastId = entries.at(-1)?.id;
   }
 }
 async function wholeHistory(request, send) {
@@ -7900,7 +7773,7 @@ function readError(cause) {
 }
 
 // src/client/transport/retrier.ts
-var import_protobuf6 = require("@bufbuild/protobuf");
+var import_protobuf5 = require("@bufbuild/protobuf");
 var import_wkt8 = require("@bufbuild/protobuf/wkt");
 
 // src/client/transport/duplicated-attempt.ts
@@ -8112,7 +7985,7 @@ class Retrier {
         });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
-        const error = isSent ? operation.ended ?? attemptError(failureOf(thrown), request, url) : thrown.reason;
+        const error = isSent ? operation.ended ?? failureOf(thrown) : thrown.reason;
         if (isSent && error.code === "timeout")
           this.addresses.reconnect(url);
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
@@ -8173,7 +8046,7 @@ class Retrier {
   async #locate(operation) {
     const timeoutMs = Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs());
     const { status } = HedgerowService.method;
-    const request = import_protobuf6.create(status.input);
+    const request = import_protobuf5.create(status.input);
     const requests = [...new Set(this.addresses.urls)].map(async (url) => {
       const response = await this.sender.connectCall(url, status, request, timeoutMs, {}, operation);
       const { node, members } = response.message;
@@ -8194,14 +8067,14 @@ function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
-  if (STREAM_POLLS.some((schema) => import_protobuf6.isMessage(request, schema)))
+  if (STREAM_POLLS.some((schema) => import_protobuf5.isMessage(request, schema)))
     return STREAM_WAIT_MS;
-  const isClaim = import_protobuf6.isMessage(request, AcquireLockRequestSchema) || import_protobuf6.isMessage(request, AcquireSemaphoreRequestSchema);
+  const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
   return isClaim && request.wait !== undefined ? import_wkt8.durationMs(request.wait) : 0;
 }
 
 // src/client/transport/sharing/sent-batch.ts
-var import_protobuf7 = require("@bufbuild/protobuf");
+var import_protobuf6 = require("@bufbuild/protobuf");
 
 // src/client/transport/sharing/refusals.ts
 var import_connect8 = require("@connectrpc/connect");
@@ -8271,7 +8144,7 @@ class SentBatch {
       return response;
     };
     const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
-    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf7.create(method.input, { calls }), this.#operation.signal);
+    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf6.create(method.input, { calls }), this.#operation.signal);
     this.#received = "stream";
     for await (const response of responses) {
       for (const result of response.results) {
@@ -8494,7 +8367,7 @@ class SharedRequests {
 }
 
 // src/client/transport/watch-opener.ts
-var import_protobuf8 = require("@bufbuild/protobuf");
+var import_protobuf7 = require("@bufbuild/protobuf");
 class WatchOpener {
   options;
   constructor(options) {
@@ -8508,7 +8381,7 @@ class WatchOpener {
       const begin = (ms) => new Operation(clock, method.name, { signal }, ms, shutdown);
       const opening = __using(__stack, begin(Math.min(timeoutMs, rules.timeoutMs ?? Infinity) + graceMs), 0);
       const deadline = clock.now() + timeoutMs + graceMs;
-      const request = import_protobuf8.create(method.input, given);
+      const request = import_protobuf7.create(method.input, given);
       let lastUrl = "";
       const attempt = async (url, attemptMs) => {
         lastUrl = url;
@@ -8604,13 +8477,13 @@ class Calls {
     return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, import_protobuf9.create(method.input, given));
+    const request = this.#withId(method, import_protobuf8.create(method.input, given));
     if (options.onlyAt)
       return this.#attemptOnce(options.onlyAt, method, request, options);
     return this.#call(method, request, options, (send) => send(request));
   }
   get(given, options) {
-    const request = import_protobuf9.create(GetRequestSchema, given);
+    const request = import_protobuf8.create(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, request, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
   get positionReads() {
@@ -8714,7 +8587,6 @@ class Calls {
       const opened = await this.#retrier.run(operation, open, { idempotency, retries });
       options.onHeader?.(opened.header);
       for (let next = opened.first;!next.done; next = await opened.messages.next()) {
-        fillVersions(next.value);
         yield next.value;
       }
       if (opened.trailer)
@@ -8748,7 +8620,7 @@ class Calls {
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = import_protobuf9.create(status.input, { askLogTime: true });
+    const request = import_protobuf8.create(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.#shared.logTime.update(microsOf(logTime));
@@ -8774,7 +8646,7 @@ class Calls {
       ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
     const run = (within, send) => this.#retrier.run(within, send, rules);
-    const hasId = import_protobuf9.isMessage(request, SendToOwnerOnceRequestSchema);
+    const hasId = import_protobuf8.isMessage(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0 ? sendCallWithId({
       operation,
       retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && import_wkt9.durationMs(request.idTtl)),
@@ -8788,17 +8660,10 @@ class Calls {
     return response.message;
   }
   async #attempt(url, method, request, timeoutMs, options, operation) {
-    let response;
-    try {
-      response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
-    } catch (thrown) {
-      options.onFailedAttempt?.(failureOf(thrown), isSentByNode(thrown));
-      throw thrown;
-    }
+    const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
     if (response.header.get("connection") === "close")
       this.addresses.leave(url);
     checkAcknowledgement(response.message);
-    fillVersions(response.message);
     return response;
   }
   #leaveFailedNode = (url, error) => {
@@ -8815,7 +8680,7 @@ class Calls {
   }
 }
 function awaitedBy(write, starts) {
-  if (import_protobuf9.isMessage(write, TransactRequestSchema))
+  if (import_protobuf8.isMessage(write, TransactRequestSchema))
     return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
   const { key, prefix } = write;
   return starts.before([key], prefix);
@@ -8828,7 +8693,8 @@ async function* resumedStream(calls, clock, watch, options) {
   let { isEstablished = false } = watch;
   const attemptError = (thrown) => {
     const error = isEstablished ? asOutage(thrown) : thrown;
-    return watch.attemptError?.(error) ?? error;
+    watch.onFailedAttempt?.(error);
+    return error;
   };
   const { first, longest } = REOPEN_PAUSE_MS;
   let refusals = 0;
@@ -8901,9 +8767,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/subscribe.ts
-var import_protobuf10 = require("@bufbuild/protobuf");
+var import_protobuf9 = require("@bufbuild/protobuf");
 async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...options }, confirmationMs, onOutage) {
-  const { topic, heartbeats, resumable } = import_protobuf10.create(SubscribeRequestSchema, given);
+  const { topic, heartbeats, resumable } = import_protobuf9.create(SubscribeRequestSchema, given);
   let { resumeToken } = given;
   let state = "unconfirmed";
   let interruptedAt = 0;
@@ -8914,20 +8780,16 @@ async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...option
     }
     return { topic, heartbeats: true, resumable: true, ...resumeToken && { resumeToken } };
   };
-  const attemptError = (error) => {
+  const onFailedAttempt = (error) => {
     if (state === "interrupted" && isOutage(error))
       onOutage?.(error, clock.now() - interruptedAt);
-    if (error.code !== "not_supported")
-      return error;
-    const cause = olderReleaseError(error);
-    return state === "unconfirmed" ? cause : new HedgerowError("unavailable", cause.message, { cause });
   };
   const stream = {
     method: HedgerowService.method.subscribe,
     request,
     deadline: clock.now() + timeoutMs,
     firstResponseMs: confirmationMs,
-    attemptError,
+    onFailedAttempt,
     endError: () => new HedgerowError("unavailable", "subscribe: the stream has ended: subscribe again")
   };
   for await (const response of resumedStream(calls, clock, stream, options)) {
@@ -8944,15 +8806,11 @@ async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...option
 function isOutage(error) {
   return error.code !== "overloaded" && mayRepeat(error, "read");
 }
-function olderReleaseError(cause) {
-  const message = "subscribe: the node has no topics: update the nodes to 0.6.0 or later";
-  return new HedgerowError("not_supported", message, { cause });
-}
 
 // src/client/transport/watch-log.ts
-var import_protobuf11 = require("@bufbuild/protobuf");
+var import_protobuf10 = require("@bufbuild/protobuf");
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, start, readAgain, ...options }) {
-  const { key, fromId } = import_protobuf11.create(WatchLogRequestSchema, given);
+  const { key, fromId } = import_protobuf10.create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
     const { signal, headers } = options;
@@ -8964,7 +8822,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, s
   if (fromId === undefined)
     position.begin(await (start ?? readNewest()));
   if (initial && position.current)
-    yield import_protobuf11.create(WatchLogResponseSchema, { entry: position.current });
+    yield import_protobuf10.create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => {
     const { fromId, lastVersion } = position;
@@ -9046,9 +8904,9 @@ function compare2(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-var import_protobuf12 = require("@bufbuild/protobuf");
+var import_protobuf11 = require("@bufbuild/protobuf");
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = import_protobuf12.create(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = import_protobuf11.create(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -9084,7 +8942,7 @@ function isSameState(a, b) {
 }
 
 // src/client/transport/check-request.ts
-var import_protobuf13 = require("@bufbuild/protobuf");
+var import_protobuf12 = require("@bufbuild/protobuf");
 function checkRequest(method, request) {
   const faults = [];
   findInMessage(method.input, request ?? {}, "", faults);
@@ -9140,7 +8998,7 @@ function findInField(field, given, path, faults) {
 }
 function findInValue(field, given, path, faults) {
   if (field.message === undefined) {
-    const [fix, is] = SCALARS[field.scalar ?? import_protobuf13.ScalarType.INT32] ?? WHOLE_NUMBER;
+    const [fix, is] = SCALARS[field.scalar ?? import_protobuf12.ScalarType.INT32] ?? WHOLE_NUMBER;
     if (!is(given))
       faults.push(wrongType(path, given, fix));
   } else {
@@ -9153,17 +9011,17 @@ var LONG_NUMBER = [
   (given) => typeof given === "bigint" || Number.isSafeInteger(given)
 ];
 var SCALARS = {
-  [import_protobuf13.ScalarType.STRING]: [
+  [import_protobuf12.ScalarType.STRING]: [
     "a string",
     (given) => typeof given === "string" && !LONE_SURROGATE.test(given)
   ],
-  [import_protobuf13.ScalarType.BYTES]: [
+  [import_protobuf12.ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
   ],
-  [import_protobuf13.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
-  [import_protobuf13.ScalarType.INT64]: LONG_NUMBER,
-  [import_protobuf13.ScalarType.UINT64]: LONG_NUMBER
+  [import_protobuf12.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
+  [import_protobuf12.ScalarType.INT64]: LONG_NUMBER,
+  [import_protobuf12.ScalarType.UINT64]: LONG_NUMBER
 };
 var LONE_SURROGATE = /\p{Surrogate}/u;
 function wrongType(path, given, fix) {
@@ -9693,11 +9551,6 @@ function parseCron(given) {
     return { text: intervalText(intervalMs), mistakes: [] };
   return new CronParser(cron).parse();
 }
-function isExtendedCron(text) {
-  const [first, , days = ""] = text.split(" ");
-  return first === "@every" || days.split(",").includes(LAST_DAY);
-}
-
 class CronParser {
   cron;
   #problems = new Set;
@@ -9862,15 +9715,7 @@ class ScheduleLoop {
     this.#acquisitionId = random.id();
   }
   async declare() {
-    try {
-      return await this.#ask();
-    } catch (error) {
-      const olderNode = this.#olderNodeError(error);
-      if (olderNode === null)
-        throw error;
-      this.options.onRetry(olderNode);
-      return null;
-    }
+    return await this.#ask();
   }
   async run(first) {
     const { clock, signal, onRetry } = this.options;
@@ -9886,18 +9731,10 @@ class ScheduleLoop {
         if (signal.aborted)
           return;
         started = null;
-        onRetry(this.#olderNodeError(error) ?? HedgerowError.from(error));
+        onRetry(HedgerowError.from(error));
         await sleep(clock, RETRY_MS3, signal).catch(() => {});
       }
     }
-  }
-  #olderNodeError(cause) {
-    if (!HedgerowError.is(cause) || cause.reason !== "unknown_cron_form")
-      return null;
-    if (!isExtendedCron(this.options.cron))
-      return null;
-    const message = "@every and L need nodes of release 0.6.0: update the nodes";
-    return new HedgerowError("not_supported", message, { cause });
   }
   async #awaitAttempt() {
     const { shared, signal } = this.options;
@@ -10042,13 +9879,13 @@ class RenewalMeter {
 
 // src/client/schedules/run-renewals.ts
 var import_wkt11 = require("@bufbuild/protobuf/wkt");
-function runRenewals(route, meter) {
+function runRenewals(runService, meter) {
   return {
     maxClaims: MAX_SHARED,
     async send(runs, call) {
-      if (route.isRefused)
+      if (runService.isRefused)
         return "alone";
-      const response = await meter.measure(route.call(RunService.method.renewRuns, { runs }, call));
+      const response = await meter.measure(runService.call(RunService.method.renewRuns, { runs }, call));
       if (response === null)
         return "alone";
       return response.renewals.map(({ lease, lost, error }) => lease ? import_wkt11.durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error));
@@ -10056,19 +9893,13 @@ function runRenewals(route, meter) {
   };
 }
 
-// src/client/schedules/run-service-route.ts
+// src/client/schedules/run-service-calls.ts
 var REFUSED_FOR_MS = 60000;
-var CHECK_DELAY_MS = 500;
-var PROBE_TIMEOUT_MS = 2000;
-var PROBES = [false, true, true, false, false, true, true, false];
-var REFUSED = "a proxy refuses the requests that schedules share, so each schedule makes its own";
-var NO_ROUTE = new HedgerowError("canceled", "the proxy has no route to RunService");
+var REFUSED = "the requests that schedules share are refused, so each schedule makes its own";
 
-class RunServiceRoute {
+class RunServiceCalls {
   options;
   #refusedUntil = -Infinity;
-  #missing = new AbortController;
-  #check = null;
   #hasWarned = false;
   constructor(options) {
     this.options = options;
@@ -10077,79 +9908,29 @@ class RunServiceRoute {
     return this.options.clock.now() < this.#refusedUntil;
   }
   async call(method, request, options) {
-    const missing = this.#missing.signal;
-    const { signal, leave } = anySignal(options.signal ?? missing, missing);
-    let isFromProxy = false;
-    const onFailedAttempt = (error, isFromNode) => {
-      isFromProxy = !isFromNode && mayLackRoute(error) && !signal.aborted;
-      if (isFromProxy && !isRefusal2(error))
-        this.#check ??= this.#checkRoute(method, error);
-    };
     try {
-      const call = { ...options, signal, onFailedAttempt };
-      const response = await this.options.calls.unary(method, request, call);
+      const response = await this.options.calls.unary(method, request, options);
       this.#hasWarned = false;
       return response;
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
-      if (isRefusal2(error)) {
-        if (error.key === undefined)
-          this.#refuse(isFromProxy ? error : null);
-        return null;
-      }
-      if (isFromProxy)
-        await this.#check;
-      if (missing.aborted)
-        return null;
-      throw error;
-    } finally {
-      leave();
+      if (!isRefusal2(error))
+        throw error;
+      if (error.key === undefined)
+        this.#refuse(error);
+      return null;
     }
   }
-  async #checkRoute(method, failure) {
-    await sleep(this.options.clock, CHECK_DELAY_MS);
-    const isMissing = await this.#isMissing(method);
-    this.#check = null;
-    if (!isMissing)
-      return;
-    this.#refuse(failure);
-    this.#missing.abort(NO_ROUTE);
-    this.#missing = new AbortController;
-  }
-  async #isMissing(method) {
-    const { calls } = this.options;
-    const once = calls.with({ urls: [calls.currentUrl], retries: 0 });
-    for (const isShared of PROBES) {
-      const responder = await probe(once, isShared ? method : HedgerowService.method.renewRun);
-      if (responder !== (isShared ? "proxy" : "node"))
-        return false;
-    }
-    return true;
-  }
-  #refuse(proxyError) {
+  #refuse(error) {
     this.#refusedUntil = this.options.clock.now() + REFUSED_FOR_MS;
-    if (proxyError === null || this.#hasWarned)
-      return;
+    if (!this.#hasWarned)
+      this.options.logger.warn(REFUSED, errorFields(error));
     this.#hasWarned = true;
-    this.options.logger.warn(REFUSED, errorFields(proxyError));
   }
-}
-async function probe(calls, method) {
-  let responder = "unknown";
-  const onFailedAttempt = (error, isFromNode) => {
-    if (isFromNode)
-      responder = "node";
-    else if (mayLackRoute(error))
-      responder = "proxy";
-  };
-  return await calls.unary(method, {}, { timeoutMs: PROBE_TIMEOUT_MS, onFailedAttempt }).then(() => "node", () => responder);
 }
 function isRefusal2(error) {
   const codes = ["not_supported", "not_found", "forbidden", "too_large", "invalid_argument"];
   return codes.includes(error.code) && !lacksRoute(error);
-}
-function mayLackRoute({ code }) {
-  return !["timeout", "overloaded", "canceled", "stopped"].includes(code);
 }
 
 // src/client/schedules/shared-waits.ts
@@ -10204,7 +9985,7 @@ class SharedWaits {
       this.#send(unsent.slice(from, from + MAX_SHARED));
   }
   async #send(waiters) {
-    const { route, onRetry } = this.options;
+    const { runService, onRetry } = this.options;
     const request = { waiters, end: new AbortController };
     for (const waiter of waiters)
       waiter.request = request;
@@ -10212,7 +9993,7 @@ class SharedWaits {
       this.#notFull = request;
     const { signal } = request.end;
     const schedules = waiters.map(({ schedule }) => schedule);
-    const outcome = await route.call(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS }).catch(HedgerowError.from);
+    const outcome = await runService.call(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS }).catch(HedgerowError.from);
     if (signal.aborted)
       return;
     this.#end(request);
@@ -10244,25 +10025,25 @@ class SharedRuns {
   waits;
   renewals;
   #meter;
-  #route;
+  #runService;
   #starts;
   #finishes;
   #nextSlowStartAt = -Infinity;
   constructor(options) {
     this.options = options;
     const { clock, onRetry } = options;
-    const route = new RunServiceRoute(options);
-    this.#route = route;
-    this.waits = new SharedWaits({ clock, route, onRetry });
+    const runService = new RunServiceCalls(options);
+    this.#runService = runService;
+    this.waits = new SharedWaits({ clock, runService, onRetry });
     this.#meter = new RenewalMeter(clock);
-    this.renewals = runRenewals(route, this.#meter);
+    this.renewals = runRenewals(runService, this.#meter);
     const { signal: never } = new AbortController;
     const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
     this.#starts = new CallLimiter(clock, never, bounds);
     this.#finishes = new CallLimiter(clock, never, bounds);
   }
   get sharesWaits() {
-    return this.options.scheduleCount() > MAX_ALONE && !this.#route.isRefused;
+    return this.options.scheduleCount() > MAX_ALONE && !this.#runService.isRefused;
   }
   async start(signal, acquire) {
     let __stack = [];
@@ -11811,7 +11592,7 @@ function repliesOf({ node, messages, failure }) {
 async function* noReplies() {}
 
 // src/client/transport/feed/client-feed.ts
-var import_protobuf15 = require("@bufbuild/protobuf");
+var import_protobuf14 = require("@bufbuild/protobuf");
 
 // src/client/transport/stream-freshness.ts
 var import_wkt15 = require("@bufbuild/protobuf/wkt");
@@ -12127,7 +11908,6 @@ function lagError() {
 }
 
 // src/client/transport/stream-freshness.ts
-var UNTIMED_MS = 11000;
 var MAX_CLOCK_RATE = 1.01;
 var MAX_BASELINE_AGE_MS = 1e5;
 
@@ -12147,7 +11927,7 @@ class StreamFreshness {
   freshUntil(elapsed) {
     const now = this.clock.now();
     if (elapsed === undefined)
-      return now + UNTIMED_MS;
+      return now + MAX_LAG_MS;
     const elapsedMs = import_wkt15.durationMs(elapsed);
     const last = this.#last;
     const sinceMs = last === null ? Infinity : elapsedMs - last.elapsedMs;
@@ -12159,7 +11939,7 @@ class StreamFreshness {
 }
 
 // src/client/transport/feed/feed-requests.ts
-var import_protobuf14 = require("@bufbuild/protobuf");
+var import_protobuf13 = require("@bufbuild/protobuf");
 var { watchFeed, changeFeed } = HedgerowService.method;
 
 class FeedRequestFailure {
@@ -12174,7 +11954,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
   const observer = new StatusObserver(withIdleTimeout(connection.http, clock));
   let received = "no stream";
   try {
-    const request = import_protobuf14.create(watchFeed.input, { add });
+    const request = import_protobuf13.create(watchFeed.input, { add });
     const observed = { ...connection, http: observer.http };
     const { header, body } = await openPlainStream(observed, watchFeed, request, operation.signal);
     received = "stream";
@@ -12194,7 +11974,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
 async function sendFeedChange(connection, change, attempt) {
   const observer = new StatusObserver(connection.http);
   try {
-    const request = codecOf(changeFeed).request.serialize(import_protobuf14.create(changeFeed.input, change));
+    const request = codecOf(changeFeed).request.serialize(import_protobuf13.create(changeFeed.input, change));
     await plainCall({ ...connection, http: observer.http }, changeFeed, request, attempt);
   } catch (thrown) {
     throw observer.failureWith(failureOf(thrown));
@@ -12458,7 +12238,7 @@ class ClientFeed {
     return this.#freshness;
   }
   add(request, requestBytes, maxUnreadBytes, operation) {
-    const wire = import_protobuf15.create(FeedItemSchema, { id: ++this.#lastId, request });
+    const wire = import_protobuf14.create(FeedItemSchema, { id: ++this.#lastId, request });
     const item = new ItemStream(this, wire, maxUnreadBytes, operation);
     this.#items.set(wire.id, item);
     this.#changes.add(wire, requestBytes);
@@ -12683,7 +12463,7 @@ function overheadOf({ case: kind, value }) {
   return RESPONSE_OVERHEAD_BYTES * (1 + (kind === "prefix" ? value.entries.length : 1));
 }
 function heartbeatOf({ request }) {
-  return request.case === "prefix" ? import_protobuf15.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf15.create(WatchLogResponseSchema);
+  return request.case === "prefix" ? import_protobuf14.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf14.create(WatchLogResponseSchema);
 }
 function bytesOfIds(ids) {
   let bytes = 0;
@@ -13030,7 +12810,7 @@ function transferCallsOf(options) {
     try {
       return await by.unary(method, request, { timeoutMs, ...given });
     } catch (error) {
-      throw isUnknownMethod(error) ? olderNodeError(name, error) : withFix(error);
+      throw withFix(error);
     }
   };
   const moveRecords = async (name, request, given) => {
@@ -13054,11 +12834,6 @@ function transferCallsOf(options) {
     shutdown,
     call: (name, request, given) => name === "spillAppend" || name === "spillFetch" ? moveRecords(name, request, given) : callBy(calls, name, request, given)
   };
-}
-function olderNodeError(name, cause) {
-  const feature = name.startsWith("spill") ? "spill stores" : "streams";
-  const problem = `the node is older than 0.7.0, and lacks the calls for a client's ${feature}`;
-  return new HedgerowError("not_supported", `${problem}: update the node`, { cause });
 }
 
 // src/client/cluster/client-messages.ts
@@ -13172,14 +12947,11 @@ class ClientTopics {
     this.options.logger.warn(message, errorFields(error));
   }
   #logRefusal(error) {
-    const refusal = HedgerowError.is(error.cause, "not_supported") ? error.cause : error;
-    if (!HedgerowError.is(refusal, "not_supported", "overloaded"))
+    if (error.code !== "overloaded" || this.#logged.has(error.code))
       return;
-    if (this.#logged.has(refusal.code))
-      return;
-    this.#logged.add(refusal.code);
+    this.#logged.add(error.code);
     const message = "a node has refused a subscription: trying again";
-    this.options.logger.warn(message, errorFields(refusal));
+    this.options.logger.warn(message, errorFields(error));
   }
 }
 var DONE2 = { done: true, value: undefined };
@@ -13645,9 +13417,10 @@ class RemoteCluster {
   });
   actor = (declaration, id) => actorHandle(this, { clock: this.parts.runtime.clock, logger: this.parts.logger }, declaration, id);
   listActors = (declaration, options) => listActors(this, this.parts.logger, declaration, options);
-  eraseActor = (key, options) => this.call(() => {
+  eraseActor = (key, options) => this.call(async () => {
     checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
-    return eraseActor(this.parts.client, { key, callers: this.attached?.callers }, options);
+    const request = { key, callers: this.attached?.callers };
+    return erasedActorOf(await this.parts.client.eraseActor(request, callOf(options)));
   });
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
@@ -14167,7 +13940,7 @@ class AttachLoop {
   }
   onFailure(method, thrown) {
     const { closing, logger } = this.options;
-    const error = withOlderReleaseFix(HedgerowError.from(thrown));
+    const error = HedgerowError.from(thrown);
     this.#lastFailure = error;
     this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted || !this.#tolerates(method, error))
@@ -14200,8 +13973,7 @@ class AttachLoop {
       let isRefused = false;
       try {
         const node = await this.#attach();
-        isRefused = node === null;
-        if (node !== null && !signal.aborted)
+        if (!signal.aborted)
           await serve(node);
         if (runtime.clock.now() - began > ATTACH_MS)
           failures = 0;
@@ -14217,15 +13989,7 @@ class AttachLoop {
     }
   }
   async #attach() {
-    const {
-      calls,
-      process: process2,
-      steps,
-      handlesStreams,
-      retries,
-      logger,
-      closing: signal
-    } = this.options;
+    const { calls, process: process2, steps, retries, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
     const partial = this.isProgramRunning && { allowsUnserved: true };
     const states = steps && { stateHandlers: stateHandlersOf(steps), ...partial };
@@ -14243,13 +14007,7 @@ class AttachLoop {
     }
     this.#isWorker = node.isWorker === true;
     retries.onAttached();
-    const problem = this.#isWorker ? null : ignoredOptionOf(node, steps, handlesStreams);
-    if (problem === null)
-      return node;
-    await detach(node);
-    const refusal = new HedgerowError("not_supported", `attach: ${problem}: update the node`);
-    this.#report("attach", refusal);
-    return null;
+    return node;
   }
   #noNodeError(waitMs) {
     const cause = this.#lastFailure ?? undefined;
@@ -14261,24 +14019,6 @@ class AttachLoop {
     const fix = "start one with --attach, or with --state-prefix for actors, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
-}
-function ignoredOptionOf(node, steps, handlesStreams) {
-  if (handlesStreams && node.relaysStreams !== true)
-    return "the node is older than 0.7.0, and relays no streams";
-  if (steps === undefined)
-    return null;
-  if (node.runsSteps !== true)
-    return "the node is older than 0.6.0, and runs no actors or keyStates";
-  const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
-  if (hasNames && node.runsNamedAlarms !== true)
-    return "the node is older than 0.8.0, and runs no named alarms";
-  if (node.checksStateVersions === true)
-    return null;
-  if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
-    return "the node is older than 0.7.0, and checks no versions of states";
-  if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
-    return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
-  return null;
 }
 function stateHandlersOf(steps) {
   const handlers = steps.prefixes.map((prefix) => {
@@ -14307,12 +14047,6 @@ function asksToWait({ code, retryDelayMs = 0 }) {
 }
 function isTemporary2(error) {
   return mayRepeat(error, "read") || error.code === "claim_lost";
-}
-function withOlderReleaseFix(error) {
-  if (!isUnknownMethod(error))
-    return error;
-  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
-  return new HedgerowError("not_supported", message, { cause: error });
 }
 
 // src/client/attach/grant-table.ts
@@ -14912,7 +14646,7 @@ function slowOpeningError() {
 }
 
 // src/client/attach/delivery-runner.ts
-var import_protobuf16 = require("@bufbuild/protobuf");
+var import_protobuf15 = require("@bufbuild/protobuf");
 var import_wkt18 = require("@bufbuild/protobuf/wkt");
 
 // src/observe/program-sdk.ts
@@ -15184,7 +14918,7 @@ function stepResult({ grant, operation, maxReplyBytes }, outcome) {
     ...each,
     cancelAlarm: each.cancelAlarm ?? false
   }));
-  const namedAlarms = changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes });
+  const namedAlarms = changes && import_protobuf15.create(NamedAlarmChangesSchema, { changes });
   const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
@@ -15570,7 +15304,6 @@ class AttachedMember {
       calls,
       process: process2,
       steps: handlers.steps,
-      handlesStreams: (handlers.onStream ?? handlers.onStreamBroadcast) !== undefined,
       mayBeWorker: handlers.steps !== undefined && sidecarHandlerOf(handlers) === undefined,
       retries: this.#retries,
       closing: this.#closing.signal,
@@ -15763,14 +15496,14 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-var import_protobuf17 = require("@bufbuild/protobuf");
+var import_protobuf16 = require("@bufbuild/protobuf");
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf17.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf16.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
@@ -15921,7 +15654,7 @@ function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfer
 
 // src/client/attach/result-shortcut.ts
 var import_node_net = require("node:net");
-var import_protobuf18 = require("@bufbuild/protobuf");
+var import_protobuf17 = require("@bufbuild/protobuf");
 var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
 var SUCCESS = [
   `\r
@@ -15945,8 +15678,8 @@ content-type: application/proto\r
 `;
   const idle = [];
   return async (given, { timeoutMs, signal }) => {
-    const request = import_protobuf18.create(FinishDeliveriesRequestSchema, given);
-    const body = import_protobuf18.toBinary(FinishDeliveriesRequestSchema, request);
+    const request = import_protobuf17.create(FinishDeliveriesRequestSchema, given);
+    const body = import_protobuf17.toBinary(FinishDeliveriesRequestSchema, request);
     let head = `${start}hedgerow-attachment: ${request.attachment}\r
 `;
     for (const [name, value] of await headers())

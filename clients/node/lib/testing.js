@@ -2765,9 +2765,8 @@ async function callTestNode(address, route, argument = "") {
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute)
     throw new HedgerowError4(code, message);
-  const problem = "the command hedgerow is older than this client";
-  const release = route.startsWith("ring-named-alarm") ? "0.9.0" : "0.6.0";
-  throw new HedgerowError4("not_supported", `${problem}: install release ${release} or later`);
+  const problem = "the command hedgerow lacks this call";
+  throw new HedgerowError4("not_supported", `${problem}: install the client's release`);
 }
 
 // src/testing/test-node-process.ts

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 from nodes import Node, connect, connect_async, raises
-from recording_proxy import Forward, Request, Response, error_response, recording_proxy
+from recording_proxy import recording_proxy
 from shop import OldTill, Show, Till
 
 import hedgerow
@@ -94,50 +94,3 @@ def test_a_list_reads_a_page_only_when_the_loop_needs_it(own_node: Node, ids: li
         assert [id for id, _ in listed] == ids[1:]
         assert len({request.body for request in proxy.requests}) > 1
         assert all(pb.ListRequest.from_binary(request.body).renew_snapshot for request in proxy.requests)
-
-
-def test_after_an_expired_snapshot_a_list_continues_unless_it_cannot_advance(own_node: Node, ids: list[str]) -> None:
-    expirations = 0
-
-    def expire(request: Request, forward: Forward) -> Response:
-        nonlocal expirations
-        if expirations == 0 or not pb.ListRequest.from_binary(request.body).page_token:
-            return forward()
-        expirations -= 1
-        return error_response(pb.ErrorDetail(code="expired"))
-
-    def read_ids(url: str, is_async: bool) -> list[str]:
-        if is_async:
-            return asyncio.run(read_async(url))
-        with connect(url) as proxied:
-            return [id for id, _ in proxied.list_actors(Show)]
-
-    async def read_async(url: str) -> list[str]:
-        async with connect_async(url) as proxied:
-            return [id async for id, _ in proxied.list_actors(Show)]
-
-    with recording_proxy(own_node) as proxy:
-        proxy.on_call = expire
-        for is_async in False, True:
-            expirations = 1
-            assert (read_ids(proxy.url, is_async), expirations) == (ids, 0)
-            expirations = 1000
-            with raises("expired"):
-                read_ids(proxy.url, is_async)
-
-
-def test_after_an_expired_snapshot_a_list_continues_after_a_key_of_256_bytes_but_not_after_a_longer_one() -> None:
-    def ids_after(first_id: str) -> list[str]:
-        entries = [pb.Entry(key=f"shows/{id}", value="{}") for id in (first_id, "ü")]
-        pages = [pb.ListResponse(entries=entries[:1], next_page_token="next"), pb.ListResponse(entries=entries)]
-
-        def read(request: pb.ListRequest) -> pb.ListResponse:
-            if request.page_token:
-                raise hedgerow.HedgerowError("expired", "scripted")
-            return pages.pop(0)
-
-        return [id for id, _ in listed_actors(declaration_of(Show), read)]
-
-    assert ids_after("ä" * 125) == ["ä" * 125, "ü"]
-    with raises("expired"):
-        ids_after("ä" * 125 + "a")

@@ -304,20 +304,6 @@ def test_a_broadcast_that_is_cut_after_a_reply_has_an_unknown_outcome(server: No
         assert len(proxy.requests) == 1
 
 
-def test_a_node_that_ignores_the_roles_fails_attach(server: Node) -> None:
-    def drop_confirmation(request: Request, forward: Forward) -> Response:
-        if request.method != "Attach":
-            return forward()
-        response = pb.AttachResponse.from_binary(forward().body)
-        response.relays_streams = False
-        return Response(200, "application/proto", response.to_binary())
-
-    with recording_proxy(server) as proxy:
-        proxy.on_call = drop_confirmation
-        with raises("not_supported", "0.7.0, which never calls on_stream"):
-            attach(proxy.url, on_stream=upper)
-
-
 def test_wrong_arguments_are_refused_at_once(cluster: Any) -> None:
     async def generate(*_: object) -> AsyncIterator[bytes]:
         yield b""

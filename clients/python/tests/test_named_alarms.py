@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from attached import attach, attach_node
 from nodes import BINARY, FULL_TOKEN, LONG, Node, raises, until
-from recording_proxy import Forward, Request, Response, recording_proxy
+from recording_proxy import error_response, recording_proxy
 from subscriptions import HOUR, AsyncTrial, Subscription
 
 import hedgerow
@@ -63,30 +63,19 @@ def test_async_alarms_set_each_other_without_on_alarm(server: Node) -> None:
     assert asyncio.run(main()) == AsyncTrial(warnings=2, has_ended=True)
 
 
-def test_attach_sends_only_the_given_options_and_leaves_a_node_without_named_alarms(
-    server: Node, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_attach_sends_only_the_given_options(server: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hedgerow._attach.process._ATTACH_TIMEOUT", LONG)
-    monkeypatch.setattr("hedgerow._attach.process._DETACH_TIMEOUT", LONG)
-
-    def as_older_node(request: Request, forward: Forward) -> Response:
-        response = forward()
-        if request.method != "Attach":
-            return response
-        attached = pb.AttachResponse.from_binary(response.body)
-        attached.clear_field("runs_named_alarms")
-        return Response(response.status, response.content_type, attached.to_binary())
 
     async def main(url: str) -> None:
         await hedgerow.attach_async(url, actors=[AsyncTrial], token=FULL_TOKEN, timeout=LONG)
 
     with recording_proxy(server) as proxy:
-        proxy.on_call = as_older_node
+        proxy.on_call = lambda request, forward: error_response(pb.ErrorDetail(code="not_supported"))
         for start in lambda: attach(proxy.url, actors=[Subscription]), lambda: asyncio.run(main(proxy.url)):
-            with raises("not_supported", "before 0.8.0, which runs no named alarms: update the node"):
+            with raises("not_supported"):
                 start()
-    assert [request.method for request in proxy.requests] == ["Attach", "Detach"] * 2
-    requests = [pb.AttachRequest.from_binary(request.body) for request in proxy.requests[::2]]
+    assert [request.method for request in proxy.requests] == ["Attach"] * 2
+    requests = [pb.AttachRequest.from_binary(request.body) for request in proxy.requests]
     handlers = [each for request in requests if request.state_handlers for each in request.state_handlers.handlers]
     assert [named for each in handlers if each.named_alarms for named in each.named_alarms.handlers] == [
         pb.NamedAlarmHandler(name="charge", first_pause_ms=20, longest_pause_ms=70),

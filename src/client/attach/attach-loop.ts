@@ -2,7 +2,6 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { AttachResponse, StateHandlersSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
@@ -26,7 +25,6 @@ export interface AttachLoopOptions {
   readonly process: string;
   /** The handlers of states; undefined if the process has none. */
   readonly steps: MemberSteps | undefined;
-  readonly handlesStreams: boolean;
   /** Whether the process has handlers of states and no others, as a worker has. */
   readonly mayBeWorker: boolean;
   readonly retries: WorkerRetries;
@@ -93,7 +91,7 @@ export class AttachLoop {
   /** Called when a call of the attachment has failed. */
   onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
     const { closing, logger } = this.options;
-    const error = withOlderReleaseFix(HedgerowError.from(thrown));
+    const error = HedgerowError.from(thrown);
     this.#lastFailure = error;
     this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted || !this.#tolerates(method, error)) this.#report(method, error);
@@ -127,8 +125,7 @@ export class AttachLoop {
       let isRefused = false;
       try {
         const node = await this.#attach();
-        isRefused = node === null;
-        if (node !== null && !signal.aborted) await serve(node);
+        if (!signal.aborted) await serve(node);
         // An attachment that has lasted ends the back-off.
         if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
       } catch (error) {
@@ -141,17 +138,8 @@ export class AttachLoop {
     }
   }
 
-  /** Returns null for a node that has ignored the handlers of states or lacks streams, before any renewal could offer it a role. */
-  async #attach(): Promise<AttachResponse | null> {
-    const {
-      calls,
-      process,
-      steps,
-      handlesStreams,
-      retries,
-      logger,
-      closing: signal,
-    } = this.options;
+  async #attach(): Promise<AttachResponse> {
+    const { calls, process, steps, retries, logger, closing: signal } = this.options;
     const call = { timeoutMs: ATTACH_MS, signal };
     // No caller would get a refusal of one handler, and it would stop the others.
     const partial = this.isProgramRunning && { allowsUnserved: true };
@@ -171,12 +159,7 @@ export class AttachLoop {
     }
     this.#isWorker = node.isWorker === true;
     retries.onAttached();
-    const problem = this.#isWorker ? null : ignoredOptionOf(node, steps, handlesStreams);
-    if (problem === null) return node;
-    await detach(node);
-    const refusal = new HedgerowError("not_supported", `attach: ${problem}: update the node`);
-    this.#report("attach", refusal);
-    return null;
+    return node;
   }
 
   #noNodeError(waitMs: number): HedgerowError {
@@ -193,28 +176,6 @@ export class AttachLoop {
       "start one with --attach, or with --state-prefix for actors, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
-}
-
-/** Says which option an older node would ignore; null if none. */
-function ignoredOptionOf(
-  node: AttachResponse,
-  steps: MemberSteps | undefined,
-  handlesStreams: boolean,
-): string | null {
-  if (handlesStreams && node.relaysStreams !== true)
-    return "the node is older than 0.7.0, and relays no streams";
-  if (steps === undefined) return null;
-  if (node.runsSteps !== true)
-    return "the node is older than 0.6.0, and runs no actors or keyStates";
-  const hasNames = steps.prefixes.some((prefix) => steps.namedAlarms(prefix) !== undefined);
-  if (hasNames && node.runsNamedAlarms !== true)
-    return "the node is older than 0.8.0, and runs no named alarms";
-  if (node.checksStateVersions === true) return null;
-  if (steps.prefixes.some((prefix) => steps.versionOf(prefix) !== 1))
-    return "the node is older than 0.7.0, and checks no versions of states";
-  if (steps.prefixes.some((prefix) => steps.maxConcurrentAlarms(prefix) !== undefined))
-    return "the node is older than 0.7.0, and ignores maxConcurrentAlarms";
-  return null;
 }
 
 function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandlersSchema> {
@@ -246,11 +207,4 @@ function asksToWait({ code, retryDelayMs = 0 }: HedgerowError): boolean {
 
 function isTemporary(error: HedgerowError): boolean {
   return mayRepeat(error, "read") || error.code === "claim_lost";
-}
-
-/** An older release knows neither the call nor its flag. */
-function withOlderReleaseFix(error: HedgerowError): HedgerowError {
-  if (!isUnknownMethod(error)) return error;
-  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
-  return new HedgerowError("not_supported", message, { cause: error });
 }

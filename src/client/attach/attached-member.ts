@@ -108,7 +108,6 @@ export class AttachedMember {
       calls,
       process,
       steps: handlers.steps,
-      handlesStreams: (handlers.onStream ?? handlers.onStreamBroadcast) !== undefined,
       mayBeWorker: handlers.steps !== undefined && sidecarHandlerOf(handlers) === undefined,
       retries: this.#retries,
       closing: this.#closing.signal,

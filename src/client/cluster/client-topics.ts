@@ -1,6 +1,6 @@
 import { checkLoopStart } from "../../api/checks/topics.ts";
 import type { Subscription, TopicMessage } from "../../api/topics.ts";
-import { errorFields, HedgerowError } from "../../errors.ts";
+import { errorFields, type HedgerowError } from "../../errors.ts";
 import type { SubscribeResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { onAbort } from "../../runtime/abort.ts";
@@ -20,7 +20,7 @@ export interface ClientTopicsOptions {
 /** The library's subscriptions, as streams of the client API. The caller has checked all arguments. */
 export class ClientTopics {
   readonly #calls: Calls;
-  /** The refusals and the outage that were logged since a subscription was last confirmed. So many subscriptions share one warning. */
+  /** The refusal and the outage that were logged since a subscription was last confirmed. So many subscriptions share one warning. */
   readonly #logged = new Set<string>();
 
   constructor(private readonly options: ClientTopicsOptions) {
@@ -52,12 +52,10 @@ export class ClientTopics {
   }
 
   #logRefusal(error: HedgerowError): void {
-    const refusal = HedgerowError.is(error.cause, "not_supported") ? error.cause : error;
-    if (!HedgerowError.is(refusal, "not_supported", "overloaded")) return;
-    if (this.#logged.has(refusal.code)) return;
-    this.#logged.add(refusal.code);
+    if (error.code !== "overloaded" || this.#logged.has(error.code)) return;
+    this.#logged.add(error.code);
     const message = "a node has refused a subscription: trying again";
-    this.options.logger.warn(message, errorFields(refusal));
+    this.options.logger.warn(message, errorFields(error));
   }
 }
 

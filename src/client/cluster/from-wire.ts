@@ -42,7 +42,7 @@ export function batchFromWire(response: wire.WatchPrefixResponse): WatchBatch {
 export function replyFromWire({
   node,
   outcome,
-  errorCode = "", // an older release omits it
+  errorCode = "",
 }: wire.BroadcastResponse): BroadcastReply {
   if (outcome.case !== "error") return { node, data: outcome.value ?? new Uint8Array() };
   return { node, error: failureFromWire({ code: errorCode, message: outcome.value }) };

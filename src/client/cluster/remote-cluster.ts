@@ -22,9 +22,9 @@ import { withClaim } from "../../portable/with-claim.ts";
 import { closeAtSignals } from "../close-on-signal.ts";
 import type { ConnectOptions, Platform } from "../connect-options.ts";
 import { untilLeft, withLeaveSignal } from "../../runtime/iteration.ts";
+import { erasedActorOf } from "../../portable/erased-actor.ts";
 import { rejectAfterTick } from "../../runtime/reject-after-tick.ts";
 import { withFix } from "../transport/connection.ts";
-import { eraseActor } from "./actor-erasure.ts";
 import { callOf } from "./client-keys.ts";
 import { memberFromWire } from "./from-wire.ts";
 import { type AttachedPart, createRemoteParts, type RemoteParts } from "./remote-parts.ts";
@@ -155,9 +155,10 @@ export class RemoteCluster implements ConnectedClient, ActorEraser {
     listActors(this, this.parts.logger, declaration, options);
 
   readonly eraseActor: ActorEraser["eraseActor"] = (key, options) =>
-    this.call(() => {
+    this.call(async () => {
       checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
-      return eraseActor(this.parts.client, { key, callers: this.attached?.callers }, options);
+      const request = { key, callers: this.attached?.callers };
+      return erasedActorOf(await this.parts.client.eraseActor(request, callOf(options)));
     });
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>

@@ -1,5 +1,4 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { isExtendedCron } from "../../api/checks/cron-expression.ts";
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -82,7 +81,7 @@ export interface StartedAttempt {
  *
  * - "new": no node has responded yet. The loop asks for an immediate response, so the program learns at once of a
  *   mistake such as an invalid cron expression.
- * - "undeclared": the cluster does not accept the cron expression yet, as when one of its nodes is too old to parse it.
+ * - "undeclared": the node has not stored the cron expression yet.
  *   The loop waits in an `AcquireRun` of its own, since the shared request `AwaitRuns` would not return that error.
  * - "idle": the last call returned no attempt, or a confirmed one. The loop waits until the schedule is due.
  * - "unsure": the last call has failed, or its attempt was not confirmed. A node may have begun an attempt for this
@@ -125,14 +124,7 @@ export class ScheduleLoop {
    * the caller must pass to `run`. Throws the call's error.
    */
   async declare(): Promise<StartedAttempt | null> {
-    try {
-      return await this.#ask();
-    } catch (error) {
-      const olderNode = this.#olderNodeError(error);
-      if (olderNode === null) throw error;
-      this.options.onRetry(olderNode);
-      return null;
-    }
+    return await this.#ask();
   }
 
   /** Runs `first` and then each further attempt, until the signal aborts. Retries after every failure. */
@@ -147,21 +139,10 @@ export class ScheduleLoop {
       } catch (error) {
         if (signal.aborted) return;
         started = null;
-        onRetry(this.#olderNodeError(error) ?? HedgerowError.from(error));
+        onRetry(HedgerowError.from(error));
         await sleep(clock, RETRY_MS, signal).catch(() => {}); // the loop checks the signal
       }
     }
-  }
-
-  /**
-   * Returns `not_supported` if the error says that a node is too old for a valid cron expression, and else null. The
-   * loop then retries until the node is updated.
-   */
-  #olderNodeError(cause: unknown): HedgerowError | null {
-    if (!HedgerowError.is(cause) || cause.reason !== "unknown_cron_form") return null;
-    if (!isExtendedCron(this.options.cron)) return null;
-    const message = "@every and L need nodes of release 0.6.0: update the nodes";
-    return new HedgerowError("not_supported", message, { cause });
   }
 
   /** Waits for the schedule's next attempt. Returns null if the wait has ended without a confirmed attempt. */

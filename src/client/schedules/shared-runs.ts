@@ -4,7 +4,7 @@ import { Operation, sleep } from "../../runtime/operation.ts";
 import type { SharedRenewals } from "../lease/claim-lease.ts";
 import { MAX_ALONE } from "./limits.ts";
 import { runRenewals } from "./run-renewals.ts";
-import { RunServiceRoute, type RunServiceRouteOptions } from "./run-service-route.ts";
+import { RunServiceCalls, type RunServiceCallsOptions } from "./run-service-calls.ts";
 import { SharedWaits, type SharedWaitsOptions } from "./shared-waits.ts";
 
 /** Maximum concurrent calls of `start`, and also of `finish`. */
@@ -13,7 +13,7 @@ const MAX_RUN_CALLS = 32;
 const SLOW_START_MS = 250;
 
 export interface SharedRunsOptions
-  extends RunServiceRouteOptions, Pick<SharedWaitsOptions, "onRetry"> {
+  extends RunServiceCallsOptions, Pick<SharedWaitsOptions, "onRetry"> {
   readonly scheduleCount: () => number;
 }
 
@@ -25,18 +25,18 @@ export class SharedRuns {
   readonly waits: SharedWaits;
   readonly renewals: SharedRenewals;
   readonly #meter: RenewalMeter;
-  readonly #route: RunServiceRoute;
+  readonly #runService: RunServiceCalls;
   readonly #starts: CallLimiter;
   readonly #finishes: CallLimiter;
   #nextSlowStartAt = -Infinity;
 
   constructor(private readonly options: SharedRunsOptions) {
     const { clock, onRetry } = options;
-    const route = new RunServiceRoute(options);
-    this.#route = route;
-    this.waits = new SharedWaits({ clock, route, onRetry });
+    const runService = new RunServiceCalls(options);
+    this.#runService = runService;
+    this.waits = new SharedWaits({ clock, runService, onRetry });
     this.#meter = new RenewalMeter(clock);
-    this.renewals = runRenewals(route, this.#meter);
+    this.renewals = runRenewals(runService, this.#meter);
     const { signal: never } = new AbortController();
     const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
     this.#starts = new CallLimiter(clock, never, bounds);
@@ -45,7 +45,7 @@ export class SharedRuns {
 
   /** Whether idle schedules wait in `waits`. Otherwise each waits in an `AcquireRun` of its own. */
   get sharesWaits(): boolean {
-    return this.options.scheduleCount() > MAX_ALONE && !this.#route.isRefused;
+    return this.options.scheduleCount() > MAX_ALONE && !this.#runService.isRefused;
   }
 
   /**

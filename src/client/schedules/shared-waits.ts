@@ -4,7 +4,7 @@ import { type AcquireRunRequestSchema, RunService } from "../../gen/hedgerow/v1/
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { COLLECT_MS, MAX_SHARED, POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
-import type { RunServiceRoute } from "./run-service-route.ts";
+import type { RunServiceCalls } from "./run-service-calls.ts";
 
 const REPLACED = new HedgerowError("canceled", "another request has the schedules");
 
@@ -16,7 +16,7 @@ export type WantedSchedule = Omit<
 
 export interface SharedWaitsOptions {
   readonly clock: Clock;
-  readonly route: RunServiceRoute;
+  readonly runService: RunServiceCalls;
   /** Called before a failed request is repeated. */
   readonly onRetry: (error: HedgerowError) => void;
 }
@@ -96,13 +96,13 @@ export class SharedWaits {
   }
 
   async #send(waiters: readonly Waiter[]): Promise<void> {
-    const { route, onRetry } = this.options;
+    const { runService, onRetry } = this.options;
     const request = { waiters, end: new AbortController() };
     for (const waiter of waiters) waiter.request = request;
     if (waiters.length < MAX_SHARED) this.#notFull = request;
     const { signal } = request.end;
     const schedules = waiters.map(({ schedule }) => schedule);
-    const outcome = await route
+    const outcome = await runService
       .call(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS })
       .catch(HedgerowError.from);
     if (signal.aborted) return;

@@ -5,7 +5,7 @@ import type { TransferCalls } from "../transport/transfer-calls.ts";
 
 /** Maximum streams of one `AwaitStreams`. Each message to an idle stream makes the others' ids travel again. */
 const MAX_GROUP_STREAMS = 100;
-/** Milliseconds for which streams read by themselves after `AwaitStreams` was refused, as it is at an older node. */
+/** Milliseconds for which streams read by themselves after `AwaitStreams` was refused. */
 const FALLBACK_MS = 10_000;
 
 const byClient = new WeakMap<TransferCalls, IdleStreams>();

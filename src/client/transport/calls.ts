@@ -28,19 +28,13 @@ import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
-import {
-  type AttemptResponse,
-  AttemptSender,
-  type ClientStreamOptions,
-  type StreamInputOf,
-} from "./attempt-sender.ts";
+import { AttemptSender, type ClientStreamOptions, type StreamInputOf } from "./attempt-sender.ts";
 import { CallLimiters } from "./call-limiters.ts";
 import { sendCallWithId } from "./call-with-id.ts";
-import { failureOf, isSentByNode } from "./connection.ts";
+import { failureOf } from "./connection.ts";
 import type { ClientFeeds } from "./feed/client-feeds.ts";
 import { LogTime } from "./log-time.ts";
 import { NodeAddresses } from "./node-addresses.ts";
-import { fillVersions } from "./older-releases.ts";
 import { needsPages, wholeHistory } from "./pages.ts";
 import { PositionReads } from "./position-reads.ts";
 import { Retrier } from "./retrier.ts";
@@ -67,8 +61,6 @@ const MAX_VALID_TIMES = 3;
 export interface UnaryCallOptions extends BatchableCallOptions {
   /** The address of the call's only attempt, which gets the whole timeout. Default: the call is retried. */
   readonly onlyAt?: string;
-  /** Called after each failed attempt. `isFromNode` is false for the errors of a proxy, the connection or the client. */
-  readonly onFailedAttempt?: (error: HedgerowError, isFromNode: boolean) => void;
 }
 
 /** The parts that all `Calls` of one client share. */
@@ -261,7 +253,6 @@ export class Calls {
       const opened = await this.#retrier.run(operation, open, { idempotency, retries });
       options.onHeader?.(opened.header);
       for (let next = opened.first; !next.done; next = await opened.messages.next()) {
-        fillVersions(next.value);
         yield next.value;
       }
       if (opened.trailer) options.onTrailer?.(opened.trailer);
@@ -302,7 +293,7 @@ export class Calls {
     }
   }
 
-  /** Reads the log's time. Returns null if the node reports none, as older releases do. */
+  /** Reads the log's time. Returns null if the node reports none. */
   async #fetchValidUntil({ headers }: CallOptions, operation: Operation): Promise<number | null> {
     const { status } = HedgerowService.method;
     const request = create(status.input, { askLogTime: true });
@@ -366,17 +357,10 @@ export class Calls {
     options: UnaryCallOptions,
     operation: Operation,
   ) {
-    let response: AttemptResponse<MessageShape<O>>;
-    try {
-      response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
-    } catch (thrown) {
-      options.onFailedAttempt?.(failureOf(thrown), isSentByNode(thrown));
-      throw thrown;
-    }
+    const response = await this.#sender.unary(url, method, request, timeoutMs, options, operation);
     // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
     if (response.header.get("connection") === "close") this.addresses.leave(url);
     checkAcknowledgement(response.message);
-    fillVersions(response.message);
     return response;
   }
 

@@ -292,7 +292,7 @@ async function sendRequest(
   }
 }
 
-/** Adds a fix to a proxy's error, if the call is one of a later service. A proxy that was set up for 0.8.0 may pass only HedgerowService. */
+/** Adds a fix to a proxy's error, unless the call is one of HedgerowService. A proxy may pass only that service by mistake. */
 function withRouteFix(error: HedgerowError, requestUrl: string): HedgerowError {
   const service = requestUrl.split("/").at(-2);
   if (service === HedgerowService.typeName || lacksRoute(error)) return error;

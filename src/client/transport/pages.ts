@@ -8,27 +8,17 @@ export function needsPages({ limit, pageToken }: GetRequest): boolean {
   return pageToken === undefined && (limit > 1n || limit === -1n);
 }
 
-/**
- * Yields the responses to a Get page by page. During a rolling update each page may come from another node. Nodes
- * without support for pages send all versions at once, even if asked for a later page.
- */
+/** Yields the responses to a Get page by page. Each page may come from another node. */
 export async function* pagesOf(
   request: GetRequest,
   send: (request: GetRequest) => Promise<GetResponse>,
 ): AsyncGenerator<GetResponse, void, undefined> {
-  let lastId: string | undefined;
   for (let pageToken = ""; ;) {
     const page = await send({ ...request, pageToken });
-    const { entries, nextPageToken } = page;
-    if (nextPageToken === undefined && lastId !== undefined) {
-      const last = entries.findIndex(({ id }) => id === lastId);
-      // If the last version is gone, all older ones were deleted too.
-      page.entries = last === -1 ? [] : entries.slice(last + 1);
-    }
+    const { nextPageToken } = page;
     yield page;
-    if (nextPageToken === undefined || nextPageToken === "") return;
+    if (!nextPageToken) return;
     pageToken = nextPageToken;
-    lastId = entries.at(-1)?.id;
   }
 }
 

@@ -32,8 +32,8 @@ export interface Resumable<I extends DescMessage, O extends DescMessage> {
   readonly isEstablished?: boolean;
   /** Timeout in milliseconds of the first response, before which the stream fails like a read. Default: a number of retries. */
   readonly firstResponseMs?: number | undefined;
-  /** Replaces the error of an attempt that has no response. */
-  attemptError?(error: HedgerowError): HedgerowError;
+  /** Called with the error of an attempt that has no response. */
+  onFailedAttempt?(error: HedgerowError): void;
   /** The failure that a stream's regular end stands for, once a node has responded. Default: the watch ends. */
   endError?(): HedgerowError;
 }
@@ -52,7 +52,8 @@ export async function* resumedStream<I extends DescMessage, O extends DescMessag
   let { isEstablished = false } = watch;
   const attemptError = (thrown: HedgerowError) => {
     const error = isEstablished ? asOutage(thrown) : thrown;
-    return watch.attemptError?.(error) ?? error;
+    watch.onFailedAttempt?.(error);
+    return error;
   };
   const { first, longest } = REOPEN_PAUSE_MS;
   let refusals = 0;

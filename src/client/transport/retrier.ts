@@ -18,7 +18,6 @@ import type { AttemptSender } from "./attempt-sender.ts";
 import { failureOf } from "./connection.ts";
 import { duplicatedAttempt } from "./duplicated-attempt.ts";
 import type { NodeAddresses } from "./node-addresses.ts";
-import { attemptError } from "./older-releases.ts";
 import {
   errorAfterUnknownOutcome,
   type Idempotency,
@@ -108,9 +107,7 @@ export class Retrier {
         });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
-        const error = isSent
-          ? (operation.ended ?? attemptError(failureOf(thrown), request, url))
-          : thrown.reason;
+        const error = isSent ? (operation.ended ?? failureOf(thrown)) : thrown.reason;
         if (isSent && error.code === "timeout") this.addresses.reconnect(url);
         // `unavailable` means that the attempt never reached a node, however long it took.
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";

@@ -2,8 +2,6 @@ import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import { MAX_LAG_MS } from "../../portable/mirror.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
-/** Milliseconds for which a response without `elapsed` counts. Such a node sends a heartbeat after 8 quiet seconds. */
-const UNTIMED_MS = 11_000;
 /** Maximum rate of the client's clock, relative to a node's. */
 const MAX_CLOCK_RATE = 1.01;
 /** Milliseconds after which a baseline may hide more than a second of lag, because of that rate. */
@@ -31,7 +29,7 @@ export class StreamFreshness {
   /** Takes a response that has just arrived. Returns the time at which it is too old for a mirror. */
   freshUntil(elapsed: Duration | undefined): number {
     const now = this.clock.now();
-    if (elapsed === undefined) return now + UNTIMED_MS;
+    if (elapsed === undefined) return now + MAX_LAG_MS;
     const elapsedMs = durationMs(elapsed);
     const last = this.#last;
     const sinceMs = last === null ? Infinity : elapsedMs - last.elapsedMs;

@@ -37,21 +37,15 @@ export async function* subscribe(
     }
     return { topic, heartbeats: true, resumable: true, ...(resumeToken && { resumeToken }) };
   };
-  const attemptError = (error: HedgerowError) => {
+  const onFailedAttempt = (error: HedgerowError) => {
     if (state === "interrupted" && isOutage(error)) onOutage?.(error, clock.now() - interruptedAt);
-    if (error.code !== "not_supported") return error;
-    const cause = olderReleaseError(error);
-    // During a rolling update, another node may have topics.
-    return state === "unconfirmed"
-      ? cause
-      : new HedgerowError("unavailable", cause.message, { cause });
   };
   const stream = {
     method: HedgerowService.method.subscribe,
     request,
     deadline: clock.now() + timeoutMs,
     firstResponseMs: confirmationMs,
-    attemptError,
+    onFailedAttempt,
     // A gateway that drains may end the stream without an error.
     endError: () =>
       new HedgerowError("unavailable", "subscribe: the stream has ended: subscribe again"),
@@ -70,9 +64,4 @@ export async function* subscribe(
 /** `overloaded` is a refusal of a node that runs. */
 function isOutage(error: HedgerowError): boolean {
   return error.code !== "overloaded" && mayRepeat(error, "read");
-}
-
-function olderReleaseError(cause: HedgerowError): HedgerowError {
-  const message = "subscribe: the node has no topics: update the nodes to 0.6.0 or later";
-  return new HedgerowError("not_supported", message, { cause });
 }

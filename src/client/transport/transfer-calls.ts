@@ -3,7 +3,6 @@ import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
 import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { anySignal } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -82,7 +81,7 @@ export function transferCallsOf(options: TransferCallsOptions): TransferCalls {
     try {
       return await by.unary(method as never, request as never, { timeoutMs, ...given });
     } catch (error) {
-      throw isUnknownMethod(error) ? olderNodeError(name, error) : withFix(error);
+      throw withFix(error);
     }
   };
 
@@ -111,10 +110,4 @@ export function transferCallsOf(options: TransferCallsOptions): TransferCalls {
         ? moveRecords(name, request as object, given)
         : callBy(calls, name, request, given)) as never,
   };
-}
-
-function olderNodeError(name: Name, cause: unknown): HedgerowError {
-  const feature = name.startsWith("spill") ? "spill stores" : "streams";
-  const problem = `the node is older than 0.7.0, and lacks the calls for a client's ${feature}`;
-  return new HedgerowError("not_supported", `${problem}: update the node`, { cause });
 }

@@ -8,7 +8,6 @@ import {
   type WatchPrefixRequest,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Operation } from "../../runtime/operation.ts";
-import { fillVersions } from "./older-releases.ts";
 import type { StreamFreshness } from "./stream-freshness.ts";
 
 /**
@@ -56,7 +55,6 @@ export class SingleStream implements WatchStream {
       this.onEnded();
       return "ended";
     }
-    fillVersions(value);
     return value;
   }
 

@@ -1,6 +1,6 @@
 // The erasure of an actor is safe to repeat, but no request may outlast its call.
 import type { Case, Step } from "../case.ts";
-import { OTHER_PATH_PAGES, unknownReadErrors } from "./responses.ts";
+import { OTHER_PATH_PAGES } from "./responses.ts";
 
 const ERASE: Step = { call: "eraseActor", key: "subs/1" };
 const REQUEST = { request: "EraseActor", with: { key: "subs/1" } } as const;
@@ -78,14 +78,6 @@ export const ACTOR_ERASURE: readonly Case[] = [
       { returns: "false 0 1" },
     ],
   },
-  {
-    name: "an older owner's refusal reaches the program without a retry",
-    steps: [
-      ERASE,
-      { ...REQUEST, respond: { error: "not_supported", saying: "the owner is older" } },
-      { fails: "not_supported", saying: "the owner is older" },
-    ],
-  },
   ...Object.entries(OTHER_PATH_PAGES).map(([page, respond]): Case => ({
     name: `if a proxy responds to ActorService with ${page}, the error names the missing route`,
     steps: [
@@ -95,14 +87,6 @@ export const ACTOR_ERASURE: readonly Case[] = [
         fails: ["outcome_unknown", "unavailable", "unauthenticated"],
         saying: "if other calls work, route /hedgerow.v1.ActorService/ to a node too",
       },
-    ],
-  })),
-  ...Object.entries(unknownReadErrors("EraseActor")).map(([node, respond]): Case => ({
-    name: `at ${node} that lacks the erasure, the error names the release that has it`,
-    steps: [
-      ERASE,
-      { ...REQUEST, respond },
-      { fails: "not_supported", saying: "update the nodes to 0.9.0 or later" },
     ],
   })),
 ];

@@ -49,12 +49,12 @@ export const BROADCASTS: readonly Case[] = [
     ]),
   },
   {
-    name: "a member's error has its own code, and outcome_unknown from an older node",
+    name: "a member's error has its own code",
     steps: (["broadcastReplies", "broadcastStream"] as const).flatMap((call) =>
-      ["handler_failed", "no_handler", null].map((errorCode): Step[] => [
+      ["handler_failed", "no_handler"].map((errorCode): Step[] => [
         { call },
         { ...REQUEST, respond: { message: { node: "m1", error: "it has failed", errorCode } } },
-        { yields: `m1 fails: ${errorCode ?? "outcome_unknown"}` },
+        { yields: `m1 fails: ${errorCode}` },
         { returns: null },
       ]),
     ),

@@ -61,7 +61,7 @@ export function holdingAll(claimKind: ClaimKind, count: number, stem = "claim"):
   ]).flat();
 }
 
-/** A node before 0.10.0. */
+/** A node that declines `RenewClaims`. */
 export const LACKS_GROUPS: Step = {
   whenever: "BatchClaims",
   with: { calls: [{ method: "RenewClaims" }] },

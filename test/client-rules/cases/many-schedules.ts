@@ -1,18 +1,15 @@
 // The requests that many schedules share, in "Schedules" of src/client/DESIGN.md.
 import type { Case, Fields, Method, Response, Step } from "../case.ts";
-import { NO_NODE_BEHIND_PROXY, NO_ROUTE, OTHER_PATH_PAGES } from "./responses.ts";
+import { NO_NODE_BEHIND_PROXY, NO_ROUTE } from "./responses.ts";
 import { declare, GRANTED } from "./schedules.ts";
 
 /** As in constants.ts. */
 const MAX = { alone: 16, shared: 250 };
 
 const LEASE = { lease: "8s" };
-const NOT_RENEWED: Response = { error: "invalid_argument", saying: "the token is empty" };
 const SHARED_CALLS: readonly Method[] = ["AwaitRuns", "RenewRuns"];
 /** An `AcquireRun` that does not wait. */
 const AT_ONCE = { wait: "0s" };
-/** The empty requests by which a client checks the route. */
-const EMPTY = { RenewRun: { name: null }, AwaitRuns: { schedules: null } } as const;
 
 const respondAlways = (respond: Response, ...methods: readonly Method[]): Step[] =>
   methods.map((whenever) => ({ whenever, respond }));
@@ -44,74 +41,47 @@ const MUST_NOT_WAIT_ALONE: Step = {
   respond: GRANTED,
 };
 
-const ROUTES: readonly Case[] = [
-  ...Object.entries({ ...OTHER_PATH_PAGES, "404": NO_ROUTE }).flatMap(([page, respond]): Case[] => [
-    {
-      name: `if a proxy responds to RunService with ${page}, the schedules wait by themselves, after one warning`,
-      steps: [
-        [
-          ...IDLE,
-          ...respondAlways(respond, "AwaitRuns"),
-          ...respondAlways(NOT_RENEWED, "RenewRun"),
-        ],
-        declare(MAX.alone + 1),
-        { ...WAITS_ALONE, afterMs: { min: 0, max: 1_000 } },
-        { passMs: 75_000 },
-        { call: "logLines", returns: 1 },
-      ],
-    },
-    {
-      name: `if a proxy responds to RunService with ${page}, an attempt is renewed by itself in time`,
-      steps: [
-        [...RUNNING, ...respondAlways(respond, ...SHARED_CALLS)],
-        declare(MAX.alone + 1),
-        {
-          request: "RenewRun",
-          with: { name: "job-16" },
-          afterMs: { min: 0, max: 2_500 },
-          respond: { message: LEASE },
-        },
-      ],
-    },
-  ]),
+const REFUSED: Response = { proxyStatus: 413 };
+
+const REFUSALS: readonly Case[] = [
+  {
+    name: "after a refusal of AwaitRuns, the schedules wait by themselves, after one warning",
+    steps: [
+      [...IDLE, ...respondAlways(REFUSED, "AwaitRuns"), ...declare(MAX.alone + 1)],
+      { ...WAITS_ALONE, afterMs: { min: 0, max: 1_000 } },
+      { passMs: 75_000 },
+      { call: "logLines", returns: 1 },
+    ],
+  },
+  {
+    name: "after a refusal of RenewRuns, an attempt is renewed by itself in time",
+    steps: [
+      [...RUNNING, ...respondAlways(REFUSED, ...SHARED_CALLS), ...declare(MAX.alone + 1)],
+      {
+        request: "RenewRun",
+        with: { name: "job-16" },
+        afterMs: { min: 0, max: 2_500 },
+        respond: { message: LEASE },
+      },
+    ],
+  },
   {
     name: "a minute after a proxy has refused RunService, the schedules try it again",
     steps: [
-      [...IDLE, ...respondAlways({ proxyStatus: 405 }, "AwaitRuns")],
-      [...respondAlways(NOT_RENEWED, "RenewRun"), ...declare(MAX.alone + 1), WAITS_ALONE],
+      [...IDLE, ...respondAlways(REFUSED, "AwaitRuns")],
+      [...declare(MAX.alone + 1), WAITS_ALONE],
       { request: "AwaitRuns", afterMs: { min: 60_000, max: 69_000 }, respond: "nothing" },
     ],
   },
   ...Object.entries({ "503": NO_NODE_BEHIND_PROXY, "404": NO_ROUTE }).map(
     ([page, respond]): Case => ({
-      name: `while a proxy responds to all paths with ${page}, the schedules keep their shared wait`,
+      name: `while a proxy responds with ${page}, the schedules keep their shared wait`,
       steps: [
-        [...IDLE, ...respondAlways(respond, "AwaitRuns", "RenewRun")],
+        [...IDLE, ...respondAlways(respond, "AwaitRuns")],
         [...declare(MAX.alone + 1), { passMs: 50 }, MUST_NOT_WAIT_ALONE, { passMs: 40_000 }],
       ],
     }),
   ),
-  {
-    name: "if an outage ends before the check of the route, the schedules keep their shared wait",
-    steps: [
-      [...IDLE, ...respondAlways("nothing", "AwaitRuns"), ...declare(MAX.alone + 1)],
-      [{ request: "AwaitRuns", respond: NO_NODE_BEHIND_PROXY }, MUST_NOT_WAIT_ALONE],
-      { request: "RenewRun", with: EMPTY.RenewRun, respond: NOT_RENEWED },
-      { request: "AwaitRuns", with: EMPTY.AwaitRuns, respond: { error: "invalid_argument" } },
-      { passMs: 5_000 },
-    ],
-  },
-  {
-    name: "if a proxy sends each second request to a dead node, the schedules keep their shared wait",
-    steps: [
-      [...IDLE, ...respondAlways("nothing", "AwaitRuns"), ...declare(MAX.alone + 1)],
-      [{ request: "AwaitRuns", respond: { proxyStatus: 502 } }, MUST_NOT_WAIT_ALONE],
-      { request: "RenewRun", with: EMPTY.RenewRun, respond: NOT_RENEWED },
-      { request: "AwaitRuns", with: EMPTY.AwaitRuns, respond: { proxyStatus: 502 } },
-      { request: "AwaitRuns", with: EMPTY.AwaitRuns, respond: { error: "invalid_argument" } },
-      { passMs: 5_000 },
-    ],
-  },
 ];
 
 /** Matches a shared request's list with exactly this many entries. */
@@ -279,4 +249,9 @@ const PACED_STARTS: readonly Case[] = (
   ],
 }));
 
-export const MANY_SCHEDULES: readonly Case[] = [...ROUTES, ...BATCHES, ...STATES, ...PACED_STARTS];
+export const MANY_SCHEDULES: readonly Case[] = [
+  ...REFUSALS,
+  ...BATCHES,
+  ...STATES,
+  ...PACED_STARTS,
+];

@@ -1,6 +1,6 @@
 // Publishing in src/client/transport/DESIGN.md. retries.ts also has a lone message, among the calls that are never repeated.
 import type { Call, Case, RequestStep, Response, Step } from "../case.ts";
-import { DONE, MAYBE_DONE, unknownMethodErrors } from "./responses.ts";
+import { DONE, MAYBE_DONE } from "./responses.ts";
 import { outsideScope } from "./scopes.ts";
 
 const MAX_MESSAGE_BYTES = 256 * 1_024;
@@ -191,13 +191,6 @@ const SEQUENCES: readonly Case[] = [
       [request(2, ["x"], DONE, { to: "b", afterMs: { min: 0, max: 500 } }), ...succeed("x")],
     ],
   },
-  ...Object.entries(unknownMethodErrors("Publish")).map(([node, respond]): Case => ({
-    name: `after ${respond.error} from ${node}, publish fails with not_supported, and names the fix`,
-    steps: [
-      [publish("x"), request(1, ["x"], respond)],
-      { fails: "not_supported", saying: "update", afterMs: 0 },
-    ],
-  })),
 ];
 
 const ENDS: readonly Case[] = [

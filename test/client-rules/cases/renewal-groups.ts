@@ -130,7 +130,7 @@ function withOtherLease(position: number): Step[] {
 }
 
 const REFUSALS: readonly (readonly [string, Response])[] = [
-  ["an older node", { results: ["send alone"] }],
+  ["a node that declines", { results: ["send alone"] }],
   ["a proxy's 413", { proxyStatus: 413 }],
   ["a proxy's web page", { proxyStatus: 200 }],
   ["a response without a lease", { results: [{ message: {} }] }],

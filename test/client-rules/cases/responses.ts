@@ -2,7 +2,6 @@
 import type { ErrorCode } from "../../../src/errors.ts";
 import { NEVER_FORWARDED } from "../../kit/proxy-pages.ts";
 import type { Call, Method, NodeError, Pattern, Range, Response, Success } from "../case.ts";
-import { methodNamed } from "../wire.ts";
 
 /** The log's time in each response, unless a case gives another. */
 const timestamp = "2030-01-01T00:00:00Z";
@@ -63,39 +62,9 @@ export const REFUSALS: readonly Response[] = [
   ...["unimplemented", "permission_denied"].map((gatewayError) => ({ gatewayError })),
 ];
 
-const pathOf = (method: Method) => `/${methodNamed(method).parent.typeName}/${method}`;
-
-/** The errors with which nodes refuse a method that they lack, by the node that sends each. */
-export function unknownMethodErrors(method: Method): Readonly<Record<string, NodeError>> {
-  const saying = `nothing is served at ${pathOf(method)}`;
-  return {
-    "a node with reasons": { error: "not_supported", reason: "unknown_method", facts: { method } },
-    "an older release": { error: "not_supported", saying, reason: "" },
-    "the oldest release": { error: "not_found", saying, reason: "" },
-  };
-}
-
-/** The same, and for a call that only reads: a node takes an unknown method for a write. */
-export function unknownReadErrors(method: Method): Readonly<Record<string, NodeError>> {
-  const path = pathOf(method);
-  return {
-    ...unknownMethodErrors(method),
-    "a node with reasons and a read-only token": {
-      error: "forbidden",
-      reason: "unknown_method",
-      facts: { method },
-    },
-    "an older release with a read-only token": {
-      error: "forbidden",
-      saying: `${path} needs a token with write access: use one that the node lists as rw`,
-      reason: "",
-    },
-    "the oldest release with a read-only token": {
-      error: "forbidden",
-      saying: `${path} is not for read-only tokens: use one that its node lists as rw`,
-      reason: "",
-    },
-  };
+/** The error with which a node refuses a method that it lacks. */
+export function unknownMethodError(method: Method): NodeError {
+  return { error: "not_supported", reason: "unknown_method", facts: { method } };
 }
 
 export interface CallKind {

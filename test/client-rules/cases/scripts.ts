@@ -10,7 +10,7 @@ export type Round = readonly [delivery: Fields, result: Fields];
 /** The node of `NODE`, which also runs steps. */
 export const NODE_WITH_STEPS: Step[] = [
   ...NODE,
-  { whenever: "Attach", respond: { message: { ...ATTACHMENT, runsSteps: true } } },
+  { whenever: "Attach", respond: { message: ATTACHMENT } },
 ];
 
 /** The process attaches with handlers for `games/`, and gets the leadership and the only shard under token 7. */

@@ -660,7 +660,7 @@ const RENEWALS: readonly Case[] = [
     };
   }),
   {
-    name: "if 300 locks get no response from an older node, they send only 256 duplicates within a quarter of the lease",
+    name: "if 300 locks get no response from a node that declines groups, they send only 256 duplicates within a quarter of the lease",
     steps: [
       holdingAll(CLAIM_KINDS[0] as ClaimKind, 300),
       { whenever: "AcquireLock", respond: "nothing" },

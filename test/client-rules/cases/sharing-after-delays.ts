@@ -74,7 +74,7 @@ export const SHARING_AFTER_DELAYS: readonly Case[] = [
       result: renewedClaim(claimKind),
     };
     return {
-      name: `beside slow renewals of ${kind}s at an older node, later renewals share requests`,
+      name: `beside slow renewals of ${kind}s at a node that declines groups, later renewals share requests`,
       steps: [
         // Each claim is renewed a second after its grant.
         SLOW_KEYS.flatMap((key): Step[] => [...holdingAll(claimKind, 1, key), { passMs: 30 }]),

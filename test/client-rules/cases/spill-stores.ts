@@ -1,6 +1,6 @@
-// Opening and closing a spill store, and its calls at an older node.
-import type { Case, Method, NodeError, Step } from "../case.ts";
-import { DONE, unknownMethodErrors, unknownReadErrors } from "./responses.ts";
+// Opening and closing a spill store.
+import type { Case } from "../case.ts";
+import { DONE } from "./responses.ts";
 import {
   append,
   appended,
@@ -14,26 +14,6 @@ import {
 
 const FIND = { request: "SpillFind", with: { store: HANDLE } } as const;
 const FREE = { request: "SpillFree", with: { handle: HANDLE } } as const;
-const NOT_SUPPORTED: Step = { fails: "not_supported", saying: "0.7.0", afterMs: 0 };
-
-function atOlderNodes(
-  method: Method,
-  errorsOf: (method: Method) => Readonly<Record<string, NodeError>>,
-  before: readonly Step[],
-  call: Step,
-): Case {
-  return {
-    name: `at an older node, ${method} is not_supported at once`,
-    steps: [
-      before,
-      ...Object.values(errorsOf(method)).map((respond): Step[] => [
-        call,
-        { request: method, ...(method === "SpillAppend" && { with: { writer: "7" } }), respond },
-        NOT_SUPPORTED,
-      ]),
-    ],
-  };
-}
 
 export const SPILL_STORES: readonly Case[] = [
   {
@@ -124,9 +104,4 @@ export const SPILL_STORES: readonly Case[] = [
       { call: "closeStore", returns: null },
     ],
   },
-  atOlderNodes("SpillOpen", unknownMethodErrors, [], { call: "spill", name: "s" }),
-  atOlderNodes("SpillFind", unknownReadErrors, [], { call: "findSpill", name: HANDLE }),
-  atOlderNodes("SpillAppend", unknownMethodErrors, [...writing(), append("a")], { call: "flush" }),
-  atOlderNodes("SpillFetch", unknownReadErrors, opened(), { call: "records" }),
-  atOlderNodes("SpillFree", unknownMethodErrors, opened(), { call: "closeStore" }),
 ];

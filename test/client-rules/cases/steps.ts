@@ -30,8 +30,6 @@ const LONGEST_PLAYER = MAX_STATE_BYTES - JSON.stringify({ ...INITIAL, player: ""
 const YEAR_MS = 365 * 86_400_000;
 
 const ATTACHED = attachedWith();
-const WITHOUT_STEPS = { request: "Attach", respond: { message: ATTACHMENT } } as const;
-const DETACH: Step = { request: "Detach", with: { attachment: "first" }, respond: DONE };
 const NO_PREFIX = { error: "not_found", saying: "no such state prefix: add it" } as const;
 
 /** The request with the results of these deliveries. */
@@ -332,7 +330,7 @@ const ATTACHING: readonly Case[] = [
             handlers: [{ prefix: "games/", handlesAlarm: true, alarmTimeoutMs: 1_500 }],
           },
         },
-        respond: { message: { ...ATTACHMENT, runsSteps: true } },
+        respond: { message: ATTACHMENT },
       },
       {
         request: "RenewAttachment",
@@ -374,7 +372,7 @@ const ATTACHING: readonly Case[] = [
     name: "in the background, attach lets the node serve only the prefixes that exist",
     steps: [
       { call: "attach", keyStates: ["games/"], background: true, returns: null },
-      { request: "Attach", with: { allowsUnserved: true }, respond: NO_PREFIX }, // as a node of 0.7.0
+      { request: "Attach", with: { allowsUnserved: true }, respond: NO_PREFIX },
       { request: "Attach", afterMs: { min: 500, max: 1_000 }, respond: "nothing" },
     ],
   },
@@ -396,38 +394,15 @@ const ATTACHING: readonly Case[] = [
     ],
   },
   {
-    name: "at a node that runs no steps, attach detaches without a renewal, and fails",
-    steps: [
-      { call: "attach", keyStates: ["games/"] },
-      [WITHOUT_STEPS, DETACH],
-      { fails: "not_supported", saying: "update", afterMs: 0 },
-    ],
-  },
-  {
-    name: "in the background, a missing prefix and a node that runs no steps are logged, and tried again slowly",
+    name: "in the background, a missing prefix is logged once, and tried again slowly",
     steps: [
       { call: "attach", keyStates: ["games/"], background: true, returns: null },
       { request: "Attach", respond: NO_PREFIX },
-      [{ ...WITHOUT_STEPS, afterMs: pauseAfter(1, 1_000, 10_000) }, DETACH],
-      [{ ...WITHOUT_STEPS, afterMs: pauseAfter(2, 1_000, 10_000) }, DETACH],
-      { call: "logLines", returns: 2 },
+      { request: "Attach", respond: NO_PREFIX, afterMs: pauseAfter(1, 1_000, 10_000) },
+      { request: "Attach", respond: NO_PREFIX, afterMs: pauseAfter(2, 1_000, 10_000) },
+      { call: "logLines", returns: 1 },
       NODE_WITH_STEPS,
       { request: "RenewAttachment", with: { roles: { owns: true } }, respond: listing({}) },
-    ],
-  },
-  {
-    name: "a process whose next node runs no steps detaches, and tries again",
-    steps: [
-      NODE_WITH_STEPS,
-      { call: "attach", keyStates: ["games/"], returns: null },
-      { request: "RenewAttachment", afterMs: 4_000, respond: { error: "claim_lost" } },
-      [WITHOUT_STEPS, DETACH],
-      {
-        request: "RenewAttachment",
-        afterMs: { min: 500, max: 10_000 },
-        with: { roles: { owns: true } },
-        respond: listing({}),
-      },
     ],
   },
 ];

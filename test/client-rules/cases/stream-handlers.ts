@@ -1,11 +1,10 @@
 // The handler's side of a stream, in an attached process. The handler's `read` catches the stream's error, and goes on.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import { ATTACHMENT, listing, NODE } from "./attached-node.ts";
-import { DONE, WRITTEN } from "./responses.ts";
+import { WRITTEN } from "./responses.ts";
 import { deliver, failure, finished } from "./scripts.ts";
 import { ACCEPTED, CLOSED, END, failed, messages, read, write } from "./stream-node.ts";
 
-const RELAYING: Response = { message: { ...ATTACHMENT, relaysStreams: true } };
 const ATTACH = { call: "attach", streamHandlers: true } as const;
 const SUCCEEDS = finished({ reply: "" });
 const FAILS = finished(failure());
@@ -13,7 +12,7 @@ const FAILS = finished(failure());
 /** The process attaches as the leader under token 7. */
 const ATTACHED: Step[] = [
   ...NODE,
-  { whenever: "Attach", respond: RELAYING },
+  { whenever: "Attach", respond: { message: ATTACHMENT } },
   { whenever: "RenewAttachment", respond: listing({ leader: "7" }) },
   ATTACH,
   {
@@ -50,7 +49,7 @@ export const STREAM_HANDLERS: readonly Case[] = [
   {
     name: "the handlers of streams are roles, and that of the leader's streams implies leads",
     steps: [
-      [...NODE, { whenever: "Attach", respond: RELAYING }, ATTACH],
+      [...NODE, { whenever: "Attach", respond: { message: ATTACHMENT } }, ATTACH],
       {
         request: "RenewAttachment",
         with: {
@@ -64,14 +63,6 @@ export const STREAM_HANDLERS: readonly Case[] = [
         respond: listing({}),
       },
       { returns: null },
-    ],
-  },
-  {
-    name: "at an older node, attach with a handler of streams detaches, and is not_supported",
-    steps: [
-      [ATTACH, { request: "Attach", respond: { message: ATTACHMENT } }],
-      { request: "Detach", respond: DONE },
-      { fails: "not_supported", saying: "0.7.0", afterMs: 0 },
     ],
   },
   {

@@ -1,6 +1,6 @@
 // The sender's side of a stream. A `sleep` in a script fixes which messages share a batch.
 import type { Case, Response, Step } from "../case.ts";
-import { DONE, unknownMethodErrors } from "./responses.ts";
+import { DONE } from "./responses.ts";
 import {
   ACCEPTED,
   CLOSE,
@@ -184,23 +184,6 @@ const FAILURES: readonly Case[] = [
       cutBy({ message: { parts: [{ messages: { values: btoa("y") } }], ...END } }),
       [{ fails: "outcome_unknown", afterMs: 0 }, CLOSE],
     ],
-  },
-  {
-    name: "at an older node, each call of a stream is not_supported at once",
-    steps: (["an older release", "the oldest release"] as const).flatMap((node): Step[][] => {
-      const lacks = (method: "OpenStream" | "ReadStream" | "WriteStream") =>
-        unknownMethodErrors(method)[node] as Response;
-      const fails = { fails: "not_supported", saying: "0.7.0", afterMs: 0 } as const;
-      return [
-        [
-          { call: "streamToLeader", script: "a" },
-          { request: "OpenStream", respond: lacks("OpenStream") },
-          fails,
-        ],
-        [...cutBy(lacks("ReadStream")), fails, CLOSE],
-        [...sending(`a ${IDLE}`), read(1), write(1, "a", lacks("WriteStream")), fails, CLOSE],
-      ];
-    }),
   },
 ];
 

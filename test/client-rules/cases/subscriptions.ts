@@ -1,9 +1,6 @@
 // The subscriptions of topics in src/client/transport/feed/DESIGN.md.
 import type { Case, Step } from "../case.ts";
 import { messages, subscribed, wake, yields } from "./items.ts";
-import { unknownReadErrors } from "./responses.ts";
-
-const OLDER_NODES = Object.entries(unknownReadErrors("Subscribe"));
 
 const CONFIRMATIONS: readonly Case[] = [
   {
@@ -52,15 +49,6 @@ const CONFIRMATIONS: readonly Case[] = [
       [{ aborts: "t", afterMs: 0 }, { passMs: 20_000 }],
     ],
   },
-  ...OLDER_NODES.map(([node, respond]): Case => ({
-    name: `after ${respond.error} from ${node}, subscribe fails with not_supported, and names the fix`,
-    steps: [
-      { whenever: "WatchFeed", respond: { error: respond.error } },
-      { call: "subscribe", key: "t" },
-      { request: "Subscribe", singly: true, respond },
-      { fails: "not_supported", saying: "update", afterMs: 0 },
-    ],
-  })),
   {
     name: "the timeout of the wait does not end a confirmed subscription",
     client: { timeoutMs: 1_000 },
@@ -143,17 +131,6 @@ const OUTAGES: readonly Case[] = [
       [{ request: "Subscribe", to: "a", respond: messages(["2"]) }, ...yields("t", "gap", "2")],
     ],
   },
-  ...OLDER_NODES.map(([node, respond]): Case => ({
-    name: `after ${respond.error} from ${node}, a confirmed subscription continues at the next address`,
-    client: { addresses: 3 },
-    steps: [
-      subscribed(),
-      { whenever: "WatchFeed", to: "b", respond: { error: respond.error } },
-      { respondTo: "t", respond: "connection breaks" },
-      { request: "Subscribe", to: "b", singly: true, respond },
-      [{ request: "Subscribe", to: "c", respond: messages() }, ...yields("t", "gap")],
-    ],
-  })),
   {
     name: "after a stream that ends without an error, a subscription continues with a gap",
     steps: [
@@ -181,19 +158,6 @@ const OUTAGES: readonly Case[] = [
       { respondTo: "t", respond: "connection breaks" },
       [{ passMs: 9_000 }, { call: "logLines", returns: 2 }],
       [{ passMs: 11_000 }, { call: "logLines", returns: 3 }],
-    ],
-  },
-  {
-    name: "while all nodes are of an older release, a confirmed subscription goes on trying, and warns once",
-    steps: [
-      { whenever: "WatchFeed", respond: { error: "not_supported" } },
-      { call: "subscribe", key: "t" },
-      { request: "Subscribe", singly: true, as: "t", respond: messages() },
-      [...yields("t", "subscribed"), { call: "logLines", returns: 1 }], // the fallback
-      { whenever: "Subscribe", singly: true, respond: { error: "not_supported" } },
-      [{ respondTo: "t", respond: "connection breaks" }, { passMs: 25_000 }],
-      [{ request: "Subscribe", singly: true, respond: messages() }, ...yields("t", "gap")],
-      { call: "logLines", returns: 2 },
     ],
   },
 ];

@@ -156,15 +156,6 @@ const REFUSALS: readonly Case[] = [
       { fails: "outcome_unknown" },
     ],
   },
-  {
-    name: "after an unknown outcome, an older release's conflict without a key is that of the only condition",
-    steps: [
-      { call: "put", key: "k", ifVersion: "v0" },
-      { request: "Put", respond: "connection breaks" },
-      { request: "Put", respond: { error: "conflict", current: "v9" } },
-      { fails: "conflict" },
-    ],
-  },
 ];
 
 const PUT: Call = { call: "put", key: "k" };

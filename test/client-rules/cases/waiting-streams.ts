@@ -1,6 +1,6 @@
 // Streams that wait: for a handler, for messages in a shared call, and for the memory of their node.
 import type { Case, Response, Step } from "../case.ts";
-import { DONE, unknownMethodErrors } from "./responses.ts";
+import { DONE } from "./responses.ts";
 import { ACCEPTED, CLOSE, END, messages, OPENED, read, sending, write } from "./stream-node.ts";
 
 const IDLE = "sleep:3600000";
@@ -68,10 +68,10 @@ export const WAITING_STREAMS: readonly Case[] = [
     ],
   },
   {
-    name: "after an older node has refused AwaitStreams, a stream reads by itself for 10 s",
+    name: "after a refusal of AwaitStreams, a stream reads by itself for 10 s",
     steps: [
       [...sending(IDLE), read(1, NO_MESSAGE)],
-      awaits(unknownMethodErrors("AwaitStreams")["an older release"] as Response),
+      awaits({ error: "forbidden" }),
       ...[2, 3, 4, 5].map((sequence): Step[] => [
         { ...read(sequence), afterMs: 0 },
         { passMs: 2_600 },

@@ -5,7 +5,7 @@ import { DONE, found, pauseAfter } from "./responses.ts";
 import { deliver, finished, message } from "./scripts.ts";
 
 const worker = (attachment = "first") => ({
-  message: { ...ATTACHMENT, attachment, lease: "12s", shards: 4, runsSteps: true, isWorker: true },
+  message: { ...ATTACHMENT, attachment, lease: "12s", shards: 4, isWorker: true },
 });
 const GRANT = listing({}, { held: { shardTokens: { 4: "1" } } });
 const canceling = (number: number) =>
@@ -350,7 +350,7 @@ const NODES_WITHOUT_THE_FLAG: Case[] = [
     steps: [
       NODES,
       { call: "attach", keyStates: ["games/"] },
-      { request: "Attach", respond: { message: { ...ATTACHMENT, runsSteps: true } } },
+      { request: "Attach", respond: { message: ATTACHMENT } },
       { ...RENEWAL, respond: { error: "wrong_node" } },
       { returns: null },
     ],
@@ -362,7 +362,7 @@ const NODES_WITHOUT_THE_FLAG: Case[] = [
       { respondTo: "stream", respond: { message: {}, next: { error: "claim_lost" } } },
       {
         request: "Attach",
-        respond: { message: { ...ATTACHMENT, attachment: "sidecar", runsSteps: true } },
+        respond: { message: { ...ATTACHMENT, attachment: "sidecar" } },
       },
       { request: "Detach", with: { attachment: "sidecar" }, respond: DONE },
       { request: "Attach", afterMs: FIRST_PAUSE, respond: worker("second") },

@@ -35,22 +35,22 @@ const MAX_CALLS_OF_CLAIM = 17;
 const MAX_DUPLICATES = 256;
 /** A group may send a request in each quarter of the lease, which times out after half of it. */
 const MAX_OTHER_REQUESTS = 2;
-/** 16 claims with calls of their own, and a shared call. At an older node each claim needs its own. */
+/** 16 claims with calls of their own, and a shared call. At a node that refuses groups each claim needs its own. */
 const MAX_GROUPS = 17;
 
-const OLDER: NodeState = { isOlder: true };
+const REFUSING: NodeState = { refusesGroups: true };
 const KILLED: NodeState = { outage: "killed" };
 const FROZEN: Timeline = [[FAULT_AT_MS, { outage: "frozen" }]];
 const SLOW: Timeline = [[FAULT_AT_MS, { delayMs: 1_500 }]];
-const SLOW_OLDER: Timeline = [
-  [0, OLDER],
-  [FAULT_AT_MS, { ...OLDER, delayMs: 1_500 }],
+const SLOW_REFUSING: Timeline = [
+  [0, REFUSING],
+  [FAULT_AT_MS, { ...REFUSING, delayMs: 1_500 }],
 ];
 
-/** The node is down for 2 s, and returns with an older release. */
+/** The node is down for 2 s, and then refuses groups. */
 const rolledBackAt = (ms: number): Timeline => [
   [ms, KILLED],
-  [ms + 2_000, OLDER],
+  [ms + 2_000, REFUSING],
 ];
 
 const FAULTS: Readonly<Record<string, Cell["nodes"]>> = {
@@ -64,12 +64,12 @@ const FAULTS: Readonly<Record<string, Cell["nodes"]>> = {
     ],
     [],
   ],
-  "an older node": [[[0, OLDER]], []],
+  "a node that refuses groups": [[[0, REFUSING]], []],
   "a rollback": [rolledBackAt(FAULT_AT_MS), rolledBackAt(FAULT_AT_MS + 4_000)],
   "a node without its database": [[[FAULT_AT_MS, { fails: { error: "unavailable" } }]], []],
-  "a frozen node among older nodes": [[[0, OLDER], ...FROZEN], [[0, OLDER]]],
+  "a frozen node among nodes that refuse groups": [[[0, REFUSING], ...FROZEN], [[0, REFUSING]]],
   "slow nodes": [SLOW, SLOW],
-  "slow older nodes": [SLOW_OLDER, SLOW_OLDER],
+  "slow nodes that refuse groups": [SLOW_REFUSING, SLOW_REFUSING],
 };
 
 const ROUTES = { addresses: "with two addresses", balancer: "behind a balancer" } as const;
@@ -81,7 +81,7 @@ export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, no
         name: `${kind}s, ${count} ${ROUTES[route]}, outlast ${fault}`,
         ...{ kind, count, nodes, route },
         maxCalls:
-          MAX_DUPLICATES + MAX_OTHER_REQUESTS * (hasOlderNode(nodes) ? count + 1 : MAX_GROUPS),
+          MAX_DUPLICATES + MAX_OTHER_REQUESTS * (hasRefusingNode(nodes) ? count + 1 : MAX_GROUPS),
         maxCallsOfClaim: MAX_CALLS_OF_CLAIM,
       })),
     ),
@@ -92,12 +92,12 @@ export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, no
 export function isInCi({ kind, count, nodes, route }: Cell, client: ClientName): boolean {
   if (route === "addresses") return count === 1 || (count === 17 && kind !== "permit");
   if (!nodes.flat().some(([, { outage }]) => outage === "frozen")) return false;
-  if (count === 17) return !hasOlderNode(nodes);
+  if (count === 17) return !hasRefusingNode(nodes);
   return count === 300 && kind === "lock" && !client.startsWith("Python"); // its runner is slow
 }
 
-function hasOlderNode(nodes: Cell["nodes"]): boolean {
-  return nodes.flat().some(([, { isOlder }]) => isOlder);
+function hasRefusingNode(nodes: Cell["nodes"]): boolean {
+  return nodes.flat().some(([, { refusesGroups }]) => refusesGroups);
 }
 
 export function cellNamed(name: string): Cell {

@@ -1,6 +1,6 @@
 // The responses of a node to the calls of locks, permits and jobs.
 import type { BatchResult, Fields, NodeError, Response, Success } from "../case.ts";
-import { DONE, STATUS, unknownMethodErrors } from "../cases/responses.ts";
+import { DONE, STATUS, unknownMethodError } from "../cases/responses.ts";
 import type { DecodedRequest } from "../wire.ts";
 import { type ClaimKind, LEASE_MS, type LeaseStore } from "./lease-store.ts";
 
@@ -12,8 +12,8 @@ export interface NodeState {
   readonly isLeaving?: true;
   /** The error of each call that needs the store. */
   readonly fails?: NodeError;
-  /** The node lacks `RenewClaims` and `RunService`. */
-  readonly isOlder?: true;
+  /** The node, or a proxy before it, refuses `RenewClaims` and `RunService`. */
+  readonly refusesGroups?: true;
   /** For a negative control: the node confirms renewals without making them. */
   readonly forgetsRenewals?: true;
   /** Milliseconds for which each request waits at the node. */
@@ -72,7 +72,7 @@ export class FakeNode {
     const { method, locks = [], permits = [] } = call;
     if (method === "AcquireLock" || method === "AcquireSemaphore")
       return this.#serve(call) as BatchResult;
-    if (method !== "RenewClaims" || this.state.isOlder) return "send alone";
+    if (method !== "RenewClaims" || this.state.refusesGroups) return "send alone";
     if (locks.length > 0 === permits.length > 0) return EMPTY_REQUEST;
     if (this.state.fails) return this.state.fails;
     for (const lock of locks) this.#renew("lock", lock);
@@ -82,11 +82,11 @@ export class FakeNode {
 
   #serve(call: NodeCall): Success | NodeError | "nothing" {
     const { method, name, runs, schedules } = call;
-    const { isOlder, fails } = this.state;
+    const { refusesGroups, fails } = this.state;
     if (method === "Status") return STATUS;
     if (method === "CancelWait") return DONE;
-    if (isOlder && (method === "RenewRuns" || method === "AwaitRuns"))
-      return unknownMethodErrors(method)["an older release"] as NodeError;
+    if (refusesGroups && (method === "RenewRuns" || method === "AwaitRuns"))
+      return unknownMethodError(method);
     if ((name ?? runs ?? schedules) === undefined) return EMPTY_REQUEST;
     if (method === "AwaitRuns") return "nothing";
     if (runs === undefined) return fails ?? { message: this.#serveClaim(call) };

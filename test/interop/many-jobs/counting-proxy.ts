@@ -20,8 +20,6 @@ export class CountingProxy implements AsyncDisposable {
   readonly awaitedTogether = new Set<string>();
   /** Number of the next responses with an attempt that the proxy replaces by an error. */
   grantsToLose = 0;
-  /** Whether the proxy has no route to RunService, and responds with 404. */
-  lacksRunService = false;
   /** The proxy refuses each call with this name, as a node does if the token's scope lacks it. */
   nameOutsideScope: string | null = null;
   /** Calls that the proxy has refused, by method. */
@@ -56,7 +54,7 @@ export class CountingProxy implements AsyncDisposable {
   async #forward(method: string, request: Request): Promise<Response> {
     const { headers, signal } = request;
     const body = await request.bytes();
-    const refusal = this.#refusalOf(request.url, body);
+    const refusal = this.#refusalOf(body);
     if (refusal !== null) {
       this.refused[method] = (this.refused[method] ?? 0) + 1;
       return refusal;
@@ -85,9 +83,7 @@ export class CountingProxy implements AsyncDisposable {
     return new Response(null, { status: 502 });
   }
 
-  #refusalOf(url: string, body: Uint8Array): Response | null {
-    if (this.lacksRunService && url.includes(".RunService/"))
-      return new Response("404 page not found", { status: 404 });
+  #refusalOf(body: Uint8Array): Response | null {
     const key = this.nameOutsideScope;
     if (key === null || !Buffer.from(body).includes(key)) return null;
     const detail = create(ErrorDetailSchema, { code: "forbidden", key });

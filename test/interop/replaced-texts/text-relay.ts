@@ -4,7 +4,7 @@ import { atEnd } from "../../kit/at-end.ts";
 
 export type Texts = "real" | "replaced" | "replaced, without reasons";
 
-/** Each replacement is the text by which older releases say the opposite. */
+/** Each replacement is a text that suggests the opposite. */
 export const FOR_UNKNOWN_METHOD = "start it with --attach";
 export const FOR_OTHER_ERRORS = "nothing is served at /hedgerow.v1.HedgerowService/Other";
 

@@ -34,7 +34,3 @@ test.each([0.999, 1.001])(
     expect(receive(day + 6_000, day * rate)).toBeCloseTo(-1_000, -2);
   },
 );
-
-test("a response of an older node outlasts its 8 s between heartbeats", () => {
-  expect(receiver().receive(0)).toBe(11_000);
-});

@@ -1,6 +1,12 @@
 // Lists of actors over scripted pages. test/process/actors.test.ts has them on real nodes.
 import { expect, test } from "bun:test";
-import { actor, HedgerowError, type LogEntry, method, silentLogger } from "../../../src/index.ts";
+import {
+  actor,
+  type HedgerowError,
+  type LogEntry,
+  method,
+  silentLogger,
+} from "../../../src/index.ts";
 import { listActors } from "../../../src/portable/actor-list.ts";
 import { scan } from "../../../src/portable/key-scans.ts";
 import { failureOf } from "../../kit/wait.ts";
@@ -14,13 +20,12 @@ const Counter = actor({
 /** The stored states of the ids with these beginnings do not fit. */
 const UNREADABLE = { bad: '{"count":"many"}', newer: '{"__hedgerow_version":2}' };
 
-/** Each read takes the next of `pages`: the ids of its keys, or the end of the snapshot at an older node. */
-function listOver(pages: (string[] | "expired")[], logger = silentLogger) {
+/** Each read takes the next of `pages`: the ids of its keys. */
+function listOver(pages: string[][], logger = silentLogger) {
   const stateOf = (id: string) =>
     Object.entries(UNREADABLE).find(([start]) => id.startsWith(start))?.[1] ?? "{}";
   const list = async () => {
     const page = pages.shift() ?? [];
-    if (page === "expired") throw new HedgerowError("expired", "scripted");
     const entries = page.map((id) => ({ key: `c/${id}`, value: stateOf(id) }) as LogEntry);
     return { entries, cursor: "", nextPageToken: pages.length > 0 ? "next" : null };
   };
@@ -29,17 +34,16 @@ function listOver(pages: (string[] | "expired")[], logger = silentLogger) {
 }
 
 /** The ids that a list yields, and its error. */
-async function outcomeOf(pages: (string[] | "expired")[]) {
+async function outcomeOf(pages: string[][]) {
   const ids: string[] = [];
   const error = await failureOf(Array.fromAsync(listOver(pages), ({ id }) => ids.push(id)));
   return { ids, error: error as HedgerowError };
 }
 
-test("a list yields all readable actors, and then fails with each unreadable key once", async () => {
+test("a list yields all readable actors, and then fails with each unreadable key", async () => {
   const { ids, error } = await outcomeOf([
     ["a", "bad"],
-    "expired",
-    ["a", "bad", "c", "newer", "z"],
+    ["c", "newer", "z"],
   ]);
   expect(ids).toEqual(["a", "c", "z"]);
   expect(error).toMatchObject({ code: "handler_failed", key: "c/bad" });
@@ -69,29 +73,6 @@ test("a list reads a page only when the loop needs it", async () => {
   const unread = [pages.length];
   for await (const _ of actors) unread.push(pages.length);
   expect(unread).toEqual([2, 1, 1, 0]);
-});
-
-test("a list whose snapshot expires continues after its last key, in the order of UTF-8", async () => {
-  const actors = listOver([
-    ["1", "\uffff"],
-    "expired",
-    ["0", "1"],
-    ["🌳"],
-    "expired",
-    ["🌳", "🍎"],
-  ]);
-  expect(await Array.fromAsync(actors, ({ id }) => id)).toEqual(["1", "\uffff", "🌳", "🍎"]);
-});
-
-test("a list fails if a snapshot expires before it has given a new key", async () => {
-  const actors = listOver([["1"], "expired", ["1"], "expired", ["1", "2"]]);
-  expect(await failureOf(Array.fromAsync(actors))).toMatchObject({ code: "expired" });
-});
-
-test("a list whose snapshot expires continues after a key of 256 bytes, but fails after a longer one", async () => {
-  const listAfter = (id: string) => Array.fromAsync(listOver([[id], "expired", [id, "ü"]]));
-  expect(await listAfter("ä".repeat(127))).toHaveLength(2);
-  expect(await failureOf(listAfter(`${"ä".repeat(127)}a`))).toMatchObject({ code: "expired" });
 });
 
 test("wrong arguments of a list are refused before its loop", () => {

@@ -63,29 +63,10 @@ test.each(["deadline", "of_a_later_release"])(
   },
 );
 
-test.each([
-  ["not_found", "nothing is served at /a.B/Ping", "unknown_method", { method: "Ping" }],
-  ["forbidden", "/a.HedgerowService/SpillFind is not", "unknown_method", { method: "SpillFind" }],
-  ["invalid_argument", "cron: @every is not supported", "unknown_cron_form", undefined],
-  ["timeout", "put: not done within 5 ms", "deadline", undefined],
-  ["not_acquired", "lock: not done within 5 ms (it is held)", "deadline", { why: "it is held" }],
-  ["claim_lost", 'lock "a" is lost: it was revoked', "claim_ended", { why: "it was revoked" }],
-  [
-    "other_limit",
-    "s exists with limits.expiry 1.5s",
-    "limit_differs",
-    { limit: "expiry", value: "1.5" },
-  ],
-] as const)(
-  "%s with %p has a reason only if an older release has sent it",
-  (code, message, olderReason, olderFacts) => {
-    const ofToday = toBatchError(new HedgerowError(code, message));
-    const read = ({ reason, facts }: HedgerowError) => [reason, facts];
-    expect(ofToday.reason).toBe("other");
-    expect(read(fromBatchError(ofToday))).toEqual([undefined, undefined]);
-    expect(read(fromBatchError({ ...ofToday, reason: "" }))).toEqual([olderReason, olderFacts]);
-  },
-);
+test("an error without a reason arrives without one, whatever its text", () => {
+  const sent = toBatchError(new HedgerowError("not_supported", "nothing is served at /a.B/Ping"));
+  expect([sent.reason, fromBatchError(sent).reason]).toEqual(["other", undefined]);
+});
 
 test("an error without leader and retry delay arrives without them", () => {
   const error = new HedgerowError("no_leader", "no node leads");

@@ -4,7 +4,6 @@ import inspect
 import math
 from collections.abc import AsyncIterable, Iterable
 from datetime import datetime, timedelta
-from typing import Any
 
 Seconds = float | timedelta
 
@@ -59,11 +58,6 @@ def check_background(background: bool, **waits: Seconds | None) -> None:
     for name, wait in waits.items():
         if background and wait is not None:
             raise ValueError(f"{name} has no effect with background=True, which returns at once: remove one of them")
-
-
-def given_options(**options: object) -> dict[str, Any]:
-    """The options that are not None. A test's fake of a public method may lack the newer options."""
-    return {name: value for name, value in options.items() if value is not None}
 
 
 def seconds_of(name: str, value: Seconds, minimum: float = 0.001, maximum: float = _MAX_SECONDS) -> float:

@@ -33,7 +33,6 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._messages.broadcast import broadcast_request, start_broadcast
 from ._messages.channel import AsyncMessages
 from ._messages.sender import start_leader_stream, start_member_stream, task_feeder
-from ._older import missing_erasure_error
 from ._retried_task import FailureCounts
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.fork import restart_after_fork
@@ -50,7 +49,7 @@ from ._transport.broadcast import reply_reader
 from ._transport.call_with_id import call_id_of, send_call_with_id
 from ._transport.calls import Calls
 from ._transport.connection import Connection, File, Method, Token
-from ._transport.pages import async_pages, extend_history, history_request
+from ._transport.pages import async_pages, history_request
 from ._transport.publisher import Publisher
 from ._transport.publisher_sequence import PublisherSequence
 from ._transport.service import Request, Response, Service
@@ -295,7 +294,7 @@ class AsyncCluster:
         async for page in async_pages(
             history_request(key, limit), lambda request: self._read(Service.get, request, timeout)
         ):
-            extend_history(entries, page)
+            entries.extend(map(entry_of, page.entries))
         return entries
 
     async def list(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[Entry]:
@@ -609,12 +608,7 @@ class AsyncCluster:
         """
         check_type(str, key=key)
         request = pb.EraseActorRequest(key=key, callers=self._callers())
-        try:
-            erased = await self._calls.call(Service.erase_actor, request, "idempotent", timeout)
-        except HedgerowError as error:
-            if missing := missing_erasure_error(error):
-                raise missing from None
-            raise
+        erased = await self._calls.call(Service.erase_actor, request, "idempotent", timeout)
         counts = (erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
         return ErasedActor(*counts, found=erased.found or any(counts))
 

@@ -14,7 +14,7 @@ from ._actors.declaration import declaration_of
 from ._actors.decorators import Actor
 from ._actors.handles import ActorHandle
 from ._actors.listing import ListedActor, listed_actors
-from ._arguments import Seconds, check_type, given_options, texts_of
+from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
 from ._batches.inbox import Inbox
 from ._batches.iterators import Stream, owning_stream
@@ -35,7 +35,7 @@ from ._spill.remote_store import find_store, open_store
 from ._spill.store import SpillStore
 from ._tasks import Background
 from ._transport.connection import File, Method, Token
-from ._transport.pages import extend_history, history_request, pages
+from ._transport.pages import history_request, pages
 from ._transport.service import Request, Response, Service
 from ._types import (
     Batch,
@@ -333,7 +333,7 @@ class Cluster:
         """
         entries: builtins.list[Entry] = []
         for page in pages(history_request(key, limit), lambda request: self._read(Service.get, request, timeout)):
-            extend_history(entries, page)
+            entries.extend(map(entry_of, page.entries))
         return entries
 
     def list(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[Entry]:
@@ -441,7 +441,7 @@ class Cluster:
             with cluster.lock("orders") as held:
                 cluster.put("orders", "42", fence=held)
         """
-        block = self._async.lock(name, timeout=timeout, lease=lease, label=label, **given_options(until=until))
+        block = self._async.lock(name, timeout=timeout, lease=lease, label=label, until=cast(Any, until))
         with self._loop.enter(block) as held, self._marking_worker():
             yield Held(name, held.token, _for_threads(held.lost))
 
@@ -463,7 +463,7 @@ class Cluster:
             with cluster.semaphore("exports", 3) as permit:
                 export(stop=permit.lost)
         """
-        block = self._async.semaphore(name, limit, owner=owner, timeout=timeout, **given_options(until=until))
+        block = self._async.semaphore(name, limit, owner=owner, timeout=timeout, until=cast(Any, until))
         with self._loop.enter(block) as permit, self._marking_worker():
             yield Permit(name, permit.owner, _for_threads(permit.lost))
 
@@ -509,9 +509,9 @@ class Cluster:
 
         The job must return when `run.lost` is set. `schedule` raises a node's refusal, for example of a wrong
         expression or token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in
-        the background. `cron` may be an interval such as `@every 30s`, and its day `L` is a month's last. With these
-        two the schedule logs warnings and waits while a node has a release before 0.6.0. It does the same while its
-        name is outside the token's scope. If this client already runs a schedule with this name, it raises
+        the background. `cron` may be an interval such as `@every 30s`, and its day `L` is a month's last.
+        The schedule logs warnings and waits while its name is outside the token's scope.
+        If this client already runs a schedule with this name, it raises
         `invalid_argument`.
 
         Example:
@@ -633,9 +633,7 @@ class Cluster:
             id: Makes the call safe to retry, by the rules of `ActorHandle.with_id`. The key must have a state prefix.
             id_ttl: Time for which the id is remembered, from 1 second. Default: a day.
         """
-        return self._loop.run(
-            self._async.send_to_owner(key, data, timeout=timeout, **given_options(id=id, id_ttl=id_ttl))
-        )
+        return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout, id=id, id_ttl=id_ttl))
 
     def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
         """Returns the handle of one actor, whose key is the class's prefix and `id`. It sends nothing.
@@ -673,8 +671,8 @@ class Cluster:
 
         The result's `found` is false if nothing is stored for the key, as after a typing mistake.
 
-        It raises `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner
-        is older than 0.9.0. After any other error the actor may be partly erased: call it again.
+        It raises `invalid_argument` for a key that is no actor. After any other error the actor may be partly
+        erased: call it again.
 
         Example:
             cluster.erase_actor(cluster.actor(Auction, "7").key)
@@ -735,7 +733,7 @@ class Cluster:
         The stream has succeeded only when the iteration ends. Closing or dropping the iterator cancels it. Errors
         follow the replies that have arrived: those of `send`, `outcome_unknown` for a broken stream, and any exception
         of `messages`. It raises `too_large` for a message above the nodes' `--max-message`, and if sending is held up
-        by 16 MiB of replies that you do not read. A node before 0.7.0 gives `not_supported`.
+        by 16 MiB of replies that you do not read.
 
         A change of leader gives `not_leader`, as may a crash of the handler's process. Unlike in `send`, messages may
         then have taken effect.
@@ -789,7 +787,7 @@ class Cluster:
         """Opens the called node's spill store of this name, or creates it. The result works through any node.
 
         A name is known only at its node, so give other processes the store's `handle`. Raises `other_limit` if the
-        store exists with other limits, and `not_supported` at a node before 0.7.0.
+        store exists with other limits.
 
         Example:
             with cluster.spill("orders") as store:
@@ -820,8 +818,8 @@ class Cluster:
 
         No node stores the message. Subscribers get one client's messages in their order. A topic has 1 to 1,024 bytes,
         and `data` at most 256 KiB: otherwise it raises `invalid_argument` or `too_large`. It raises `overloaded` if the
-        client's earlier messages fill its queue of 16 MiB, or hold up this one until its timeout. A node before 0.6.0
-        gives `not_supported`. After `timeout`, `outcome_unknown` and `stopped` the message may have been published.
+        client's earlier messages fill its queue of 16 MiB, or hold up this one until its timeout.
+        After `timeout`, `outcome_unknown` and `stopped` the message may have been published.
         One request waits for at most the client's timeout, also if `timeout` is longer.
 
         Example:
@@ -833,7 +831,7 @@ class Cluster:
         """Yields each later message of a topic, or a gap after it. It returns when a node has confirmed that.
 
         Load your state after the call, and again at each gap. A gap follows an outage, and 4 MiB of unread messages.
-        Until the confirmation it fails like a read, with `not_supported` at a node before 0.6.0, and with `canceled`
+        Until the confirmation it fails like a read, and with `canceled`
         if `until` is set. Afterwards it outlasts any outage. A loop or block that begins after the close raises
         RuntimeError. Two loops at once split the messages.
 

@@ -8,7 +8,6 @@ from protobuf.wkt import Timestamp
 
 from ._errors import ErrorCode, HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._older import derived_version
 from ._types import Entry, Member, Reply, RunInfo, ScheduleInfo, Written
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
@@ -29,15 +28,13 @@ def _optional_time_of(timestamp: Timestamp | None) -> datetime | None:
 def written_of(response: pb.PutResponse | pb.TransactResponse | pb.DeleteResponse | pb.PurgeResponse) -> Written:
     if response.timestamp is None:
         raise HedgerowError("outcome_unknown", "the response has no timestamp, so no node sent it: check the address")
-    time = time_of(response.timestamp)
-    return Written(response.id, response.version or derived_version(response.id, time), time)
+    return Written(response.id, response.version, time_of(response.timestamp))
 
 
 def entry_of(entry: pb.Entry) -> Entry:
     ttl = None if entry.ttl is None else entry.ttl.to_timedelta()
     time = time_of(entry.timestamp)
-    version = entry.version or derived_version(entry.id, time)
-    return Entry(entry.key, entry.value, entry.id, version, time, entry.deleted, ttl, entry.ephemeral)
+    return Entry(entry.key, entry.value, entry.id, entry.version, time, entry.deleted, ttl, entry.ephemeral)
 
 
 def members_of(members: Iterable[pb.MemberStatus]) -> list[Member]:

@@ -42,16 +42,6 @@ _MAX_ERROR_LENGTH = 1000
 """Maximum characters of a job's error. The schedule's history stores it with each run."""
 
 
-def _older_node_error(error: HedgerowError) -> HedgerowError | None:
-    """Returns `not_supported` if the error says that a node is too old for the cron expression, and else None.
-
-    The schedule then retries until the node is updated.
-    """
-    if error._reason != "unknown_cron_form":
-        return None
-    return HedgerowError("not_supported", "@every and L need nodes of release 0.6.0: update the nodes")
-
-
 class _State(Enum):
     """What a schedule knows from its last AcquireRun. That decides how it gets its next attempt."""
 
@@ -146,11 +136,10 @@ class Schedule:
             try:
                 attempt = await self._await_attempt(stopping)
             except HedgerowError as error:
-                older_node = _older_node_error(error)
-                may_pass = is_transient(error) or is_outside_scope(error) or older_node is not None
+                may_pass = is_transient(error) or is_outside_scope(error)
                 if stopping.is_set() or not (may_pass or self._settled.done()):
                     raise
-                delay = self._delay_after(older_node or error, failures, responded_at)
+                delay = self._delay_after(error, failures, responded_at)
                 failures += 1
                 await pause(delay, stopping)
                 continue

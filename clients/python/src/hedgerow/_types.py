@@ -152,7 +152,7 @@ class Reply:
     """Empty with an `error`."""
     error: str | None
     error_code: ErrorCode | None = field(default=None, compare=False)
-    """The code of `error`, such as `handler_failed`. A node before 0.7.0 gives only `outcome_unknown`."""
+    """The code of `error`, such as `handler_failed`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,7 +191,7 @@ class ErasedActor:
     ids: int
     """Number of erased results of calls with an id."""
     queued_calls: int = 0
-    """Number of deleted queued calls. Nodes before 0.11.0 do not count them."""
+    """Number of deleted queued calls."""
     found: bool = True
     """False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour."""
 

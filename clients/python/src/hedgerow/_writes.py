@@ -60,7 +60,7 @@ def build_put(
         return Write(
             Service.put, pb.PutRequest(key=key, value=value, if_version=if_version, id=id, no_append=no_append)
         )
-    # A ttl or an ephemeral key is sent in a Transact, since an older node would ignore those fields in a Put.
+    # A ttl or an ephemeral key is sent in a Transact, since a Put lacks those fields.
     transaction = pb.TransactRequest(
         conditions=[] if if_version is None else [_condition_of(key, if_version)],
         puts=[_key_put_of(key, Value(value, ttl=ttl, ephemeral=ephemeral))],

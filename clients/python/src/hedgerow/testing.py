@@ -107,9 +107,7 @@ class Node:
                 error = json.load(refusal)
         # The errors of the routes for tests have no details.
         if path.startswith("test/") and error["code"] == "not_found" and "details" in error:
-            problem = "the command hedgerow is older than this client"
-            release = "0.9.0" if path.startswith("test/ring-named-alarm") else "0.6.0"
-            raise HedgerowError("not_supported", f"{problem}: install release {release} or later")
+            raise HedgerowError("not_supported", "the command hedgerow lacks this call: install the client's release")
         raise HedgerowError(error["code"], error["message"])
 
 

@@ -134,7 +134,7 @@ test("a node of serve has no routes for tests, so a helper asks for a newer comm
   for (const route of ["revoke-leadership", "revoke-key", "ring-alarm", "run-schedule"] as const) {
     await expect(callTestNode(url, route, "a")).rejects.toMatchObject({
       code: "not_supported",
-      message: expect.stringContaining("install release 0.6.0"),
+      message: expect.stringContaining("install the client's release"),
     });
   }
 });

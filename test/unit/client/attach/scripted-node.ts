@@ -143,7 +143,7 @@ export class ScriptedNode implements AttachmentCalls {
     this.#failIfScripted("attach");
     return create(wire.AttachResponseSchema, {
       ...{ attachment: `a${++this.attaches}`, lease: durationFromMs(LEASE_MS), ...this.flags },
-      ...{ shardLockPrefix: "shard/", maxMessageBytes: 200_000, runsSteps: true },
+      ...{ shardLockPrefix: "shard/", maxMessageBytes: 200_000 },
     });
   };
 

@@ -5,8 +5,6 @@ import { serveStream } from "../../../../src/client/attach/serve-stream.ts";
 import { HedgerowError, messageOf } from "../../../../src/errors.ts";
 import { DeliverySchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Operation } from "../../../../src/runtime/operation.ts";
-import { expectCode } from "../../../kit/errors.ts";
-import { ScriptedNode } from "../attach/scripted-node.ts";
 import { batchOf, outcomeOf, ScriptedTransfers, settled, textsOf } from "../scripted-transfers.ts";
 
 const partsOf = (...texts: string[]) => [{ messages: batchOf(...texts) }];
@@ -96,10 +94,4 @@ test("a handler buffers 1 MiB, and after the loss of its grant its next read fai
   await calls.last("readStream").respond({ parts: partsOf("c"), end: true });
   operation.cancel(new HedgerowError("not_leader", "this process no longer leads"));
   expect(await outcomeOf(messages)).toEqual(["not_leader"]);
-});
-
-test("a process with a handler of streams does not attach to a node that relays none", async () => {
-  const node = new ScriptedNode({ onStreamBroadcast: async () => {} });
-  expect((await expectCode(node.process.start(), "not_supported")).message).toContain("0.7.0");
-  expect([node.detaches.length, node.renewals.length]).toEqual([1, 0]);
 });

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, Self, cast
 
-from .._arguments import Seconds, check_text, given_options, seconds_of
+from .._arguments import Seconds, check_text, seconds_of
 from .._types import Entry
 from .._watches.async_watch import AsyncWatch
 from .declaration import declaration_of
@@ -43,7 +43,6 @@ class _Handle(Generic[Actor]):
 
         The id belongs to this actor and to one call: another method or other arguments raise `conflict`. So pass no
         argument that varies, such as the present time. A result over 64 KiB raises `too_large`, and nothing is stored.
-        A node before 0.8.0 raises `not_supported`.
 
         Example:
             subscription.with_id(event.id).call(Subscription.start)
@@ -54,7 +53,7 @@ class _Handle(Generic[Actor]):
         """
         check_text(id=id)
         handle = copy.copy(self)
-        handle._id_options = given_options(id=id, id_ttl=None if ttl is None else seconds_of("ttl", ttl, 1))
+        handle._id_options = {"id": id, "id_ttl": None if ttl is None else seconds_of("ttl", ttl, 1)}
         return handle
 
     def _state_of(self, entry: Entry | None) -> Actor:

@@ -33,11 +33,11 @@ class Cursor(Protocol):
 def find_inbox_problem(cluster: "Cluster", cursor: Cursor, schema: str, prefixes: Sequence[str]) -> str | None:
     """Returns a problem with its fix if the nodes would not run the calls that this connection queues.
 
-    A prefix without a function is no problem while another has one, since not all actors get queued calls. A node
-    before 0.11.0 does not name its inbox, and gives None. Raises the errors of both connections.
+    A prefix without a function is no problem while another has one, since not all actors get queued calls.
+    Raises the errors of both connections.
     """
     status = cluster._read(Service.status, pb.StatusRequest(ask_inbox=True), None)
-    if not status.has_field("inbox_id") or not prefixes:
+    if not prefixes:
         return None
     cursor.execute(_INBOX_ID, [schema, [queue_function_name(prefix) for prefix in prefixes]])
     database, inbox_ids = cursor.fetchone() or ("", [])

@@ -5,19 +5,13 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Generic, NamedTuple
 
-from .._errors import ExpiredError, HedgerowError
+from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._transport.pages import async_pages, pages
 from .declaration import ActorDeclaration
 from .decorators import Actor
 
-_MAX_RESUME_KEY_BYTES = 256
-"""Maximum length of the key after which a listing may resume when its snapshot has expired.
-
-A resumed listing skips the keys that compare as lower than its last one. PostgreSQL may sort longer keys by their
-hashes, so the listing could then skip keys that it has not yielded.
-"""
 _MAX_NAMED_KEYS = 20
 """Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones."""
 
@@ -67,36 +61,17 @@ class _UnreadableStates:
 
 
 class _Listing:
-    """Tracks how far one loop over the actors has come.
-
-    The node reads all pages from one snapshot, which lasts only a minute, so it renews the snapshot for a slow loop. A
-    node before 0.9.0 fails with `expired` instead. The list then starts again, and skips the keys that it has already
-    yielded.
-    """
+    """One loop over the actors of a class."""
 
     def __init__(self, actor: ActorDeclaration) -> None:
         self._actor = actor
         self.unreadable = _UnreadableStates()
-        self._last_key = actor.prefix
-        """The last key that was listed. It starts as the prefix, which skips a key with an empty id."""
-        self._start_after = actor.prefix
-
-    @property
-    def can_continue(self) -> bool:
-        """Whether the listing may start again after `expired`.
-
-        It may not if the last pass has reached no new actor, since the next pass would expire at the same place.
-        """
-        return self._last_key != self._start_after and len(self._last_key.encode()) <= _MAX_RESUME_KEY_BYTES
-
-    def start_snapshot(self) -> pb.ListRequest:
-        self._start_after = self._last_key
-        return pb.ListRequest(prefix=self._actor.prefix, renew_snapshot=True)
+        self.request = pb.ListRequest(prefix=actor.prefix, renew_snapshot=True)
+        """A snapshot lasts only a minute, so the node renews it for a slow loop."""
 
     def actors_of(self, page: pb.ListResponse) -> Iterator[ListedActor[Any]]:
         for entry in page.entries:
-            if (key := entry.key) > self._start_after:
-                self._last_key = key
+            if (key := entry.key) != self._actor.prefix:  # an id is never empty
                 try:
                     state = self._actor.state_of(key, entry.value)
                 except HedgerowError as error:
@@ -110,14 +85,8 @@ def listed_actors(
 ) -> Iterator[ListedActor[Any]]:
     listing = _Listing(actor)
     with listing.unreadable.reported():
-        while True:
-            try:
-                for page in pages(listing.start_snapshot(), read):
-                    yield from listing.actors_of(page)
-                return
-            except ExpiredError:
-                if not listing.can_continue:
-                    raise
+        for page in pages(listing.request, read):
+            yield from listing.actors_of(page)
 
 
 async def async_listed_actors(
@@ -125,12 +94,6 @@ async def async_listed_actors(
 ) -> AsyncIterator[ListedActor[Any]]:
     listing = _Listing(actor)
     with listing.unreadable.reported():
-        while True:
-            try:
-                async for page in async_pages(listing.start_snapshot(), read):
-                    for each in listing.actors_of(page):
-                        yield each
-                return
-            except ExpiredError:
-                if not listing.can_continue:
-                    raise
+        async for page in async_pages(listing.request, read):
+            for each in listing.actors_of(page):
+                yield each

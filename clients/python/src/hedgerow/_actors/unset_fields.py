@@ -1,6 +1,6 @@
 """Passes on which fields of a pydantic model were never set, so `exclude_unset=True` works at the receiver.
 
-The JSON still has their default values, for other languages and older releases. A separate list has each model's path
+The JSON still has their default values, for other languages. A separate list has each model's path
 and unset fields. `[[[0, "address"], ["zip"]]]` says that `address.zip` of the first argument is unset.
 """
 

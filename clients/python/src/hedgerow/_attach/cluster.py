@@ -86,13 +86,11 @@ def attach(
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
         on_stream: Handles the streams to the leader. It gets an iterator of the messages, which raises if the stream
             fails, and a context that is also the leader's fence. It yields its replies, or returns an iterable or None.
-            Raises `not_supported` at a node before 0.7.0.
         on_stream_broadcast: Handles the streams to all members in the same way. Each attached process gets them, and
             the sender gets the replies of a node's oldest process.
         actors: The classes with `@hedgerow.actor` whose methods this process runs. The rules of `key_states` apply.
         key_states: The handlers of keys with a stored state and an alarm, by prefix. Such keys never reach `on_key`.
-            Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`, and
-            `not_supported` at a node before 0.6.0.
+            Raises `not_found` unless the cluster has each prefix, as by the nodes' `--state-prefix`.
         on_gap: Called when the process may have missed a broadcast: drop your cache.
         attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds, renewed while the node waits
             for its database.

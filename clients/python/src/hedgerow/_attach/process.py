@@ -33,7 +33,7 @@ from .owned_notifier import OwnedNotifier
 from .roles import Role, Roles, no_fence_error
 from .runners import HandlerRunner
 from .shards import shard_of
-from .step_handlers import StepHandler, ignored_option_of
+from .step_handlers import StepHandler
 from .types import Owned, OwnedChange
 from .worker_retries import SLOW_OPENING, AttachmentCall, WorkerRetries, is_misrouted
 
@@ -72,7 +72,6 @@ class AttachedProcess:
         self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
         self._roles = Roles(connection.address, handlers, bool(step_handlers), self._renew_soon)
         self._dispatcher = Dispatcher(node, handlers, step_handlers, runner)
-        self._step_handlers = step_handlers.values()
         declarations = [handler.declaration for handler in step_handlers.values()]
         self._state_handlers = pb.StateHandlers(handlers=declarations) if declarations else None
         self._tasks = GrantTasks(self.grant_of, failures)
@@ -324,16 +323,15 @@ class AttachedProcess:
         failures = 0
         try:
             while self._refusal is None:
-                is_refused = True
+                is_refused = False
                 try:
                     attachment, began = await self._attach_once(), now()
-                    if attachment is not None:
-                        await attachment.ended.wait()
-                        self._connection.set_attachment(None)
-                        if now() - began > min(attachment.lease, _ATTACH_TIMEOUT):
-                            failures = 0
-                        await attachment.grants.unused.wait()
-                        attachment.ended.raise_if_set()
+                    await attachment.ended.wait()
+                    self._connection.set_attachment(None)
+                    if now() - began > min(attachment.lease, _ATTACH_TIMEOUT):
+                        failures = 0
+                    await attachment.grants.unused.wait()
+                    attachment.ended.raise_if_set()
                 except HedgerowError as error:
                     self.on_error("attach", error)
                     is_refused = not is_transient(error) and error.code not in ENDING_CODES
@@ -347,21 +345,14 @@ class AttachedProcess:
         finally:
             self._settled.set()  # `attach` raises an unexpected error
 
-    async def _attach_once(self) -> Attachment | None:
-        """Returns None after it has reported that the node is too old."""
+    async def _attach_once(self) -> Attachment:
         request = pb.AttachRequest(process=worker_name(), state_handlers=self._state_handlers, knows_workers=True)
         if self._state_handlers is not None and self._settled.is_set():
             request.allows_unserved = True  # no caller would get a refusal of one handler, and it would stop the others
         if self._is_worker:
             request.was_worker = True
         send = partial(self._calls.attempt, Service.attach, request, _ATTACH_TIMEOUT)
-        try:
-            node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._is_worker else send())
-        except HedgerowError as error:
-            if error._reason != "unknown_method":
-                raise
-            problem = f"{self._connection.address} cannot attach a process"
-            raise HedgerowError(error.code, f"{problem}: run a node of 0.5.0 or later there, with --attach") from None
+        node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._is_worker else send())
         if not node.attachment or node.lease is None:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
@@ -370,11 +361,6 @@ class AttachedProcess:
             await self._detach_unused(node)
             fix = "give all nodes --workers, or restart the process"
             raise HedgerowError("not_supported", f"this process is a worker, but {node.name} takes none: {fix}")
-        ignored = ignored_option_of(node, self._step_handlers) or self._roles.ignored_role_of(node)
-        if ignored and not node.is_worker:
-            await self._detach_unused(node)  # before a renewal could offer the node a role
-            self._report(HedgerowError("not_supported", f"{self._connection.address} {ignored}: update the node"))
-            return None
         self._connection.set_attachment(node.attachment)
         self._tasks.restart_counts()
         self._attachment = Attachment(self._calls, self._connection, self._retries, node, self)

@@ -69,13 +69,6 @@ class Roles:
             handles_stream_broadcast="on_stream_broadcast" in self._handlers or None,
         )
 
-    def ignored_role_of(self, node: pb.AttachResponse) -> str | None:
-        """Continues a sentence about an older node that would ignore a handler of streams."""
-        for name in "on_stream", "on_stream_broadcast":
-            if name in self._handlers and not node.relays_streams:
-                return f"has a release before 0.7.0, which never calls {name}"
-        return None
-
     def unsupported_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
         """The error of work that needs a role which the node cannot give."""
         address = self._address

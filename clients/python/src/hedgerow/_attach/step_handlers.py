@@ -82,20 +82,6 @@ def with_thread_limit(handler: StepHandler, threads: int) -> StepHandler:
     return replace(handler, declaration=declaration)
 
 
-def ignored_option_of(node: pb.AttachResponse, handlers: Iterable[StepHandler]) -> str | None:
-    """Says what the node is too old for, as in "has a release before…". None if it supports all the handlers use."""
-    for handler in handlers:
-        if not node.runs_steps:
-            return "has a release before 0.6.0, which runs no key_states"
-        if handler.declaration.named_alarms is not None and not node.runs_named_alarms:
-            return "has a release before 0.8.0, which runs no named alarms"
-        if handler.declaration.max_concurrent_alarms and not node.checks_state_versions:
-            return "has a release before 0.7.0, which ignores max_concurrent_alarms"
-        if handler.declaration.version > 1 and not node.checks_state_versions:
-            return "has a release before 0.7.0, which checks no versions of states"
-    return None
-
-
 def _check_key_state(what: str, key_state: object, is_async: bool) -> None:
     if not isinstance(key_state, KeyState):
         raise TypeError(f"{what} is {type(key_state).__name__}: pass hedgerow.KeyState(Game, on_message=...)")

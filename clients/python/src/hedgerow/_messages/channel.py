@@ -10,7 +10,6 @@ from weakref import WeakKeyDictionary
 from .._arguments import bytes_of
 from .._batches.byte_batch import BatchBuffer, items_of, offsets_of
 from .._batches.inbox import Inbox, Item
-from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import WARNING_INTERVAL, logger
@@ -240,7 +239,7 @@ class Channel(Generic[Item]):
 
     async def _call(self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0) -> Response:
         try:
-            return await transfer_call(self._calls, method, request, poll_timeout_of(self._calls, spent), NODE_WAIT)
+            return await self._calls.call(method, request, "read", poll_timeout_of(self._calls, spent), NODE_WAIT)
         except HedgerowError as error:
             raise _stream_error(error) from None
 

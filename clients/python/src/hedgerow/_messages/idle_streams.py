@@ -18,7 +18,7 @@ NODE_WAIT = 2
 _MAX_GROUP_STREAMS = 100
 """Maximum streams of one AwaitStreams. Each message to an idle stream makes the others' ids travel again."""
 _FALLBACK_TIME = 10
-"""Seconds for which streams read by themselves after AwaitStreams was refused, as it is at an older node."""
+"""Seconds for which streams read by themselves after AwaitStreams was refused."""
 _MIN_READ_TIMEOUT = 1
 """Minimum timeout of the read after a slow AwaitStreams, in seconds. The node's wait is added."""
 

@@ -13,7 +13,6 @@ from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_items, check_type, seconds_of, texts_of
 from .._batches.inbox import Inbox, Item, start_inbox
-from .._batches.transfer_call import transfer_call
 from .._errors import ErrorCode, HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.loop_thread import LoopThread
@@ -118,7 +117,7 @@ async def _carry(
                 cleanup.enter_context(calls.waits.following("a stream", until, inbox.fail))
                 if timeout is not None:
                     cleanup.callback(Timer(timeout, lambda: inbox.fail(_timeout_error(timeout))).cancel)
-                opened = await transfer_call(calls, Service.open_stream, request)
+                opened = await calls.call(Service.open_stream, request, "read", None)
                 id = opened.stream
                 channel = Channel(
                     calls, id, opened.max_message_bytes, inbox, convert, is_sender=True, batch_bytes=opened.batch_bytes
@@ -130,7 +129,7 @@ async def _carry(
     finally:
         if id:
             with suppress(HedgerowError):  # the node also frees a stream that has no calls
-                await transfer_call(calls, Service.close_stream, pb.CloseStreamRequest(stream=id))
+                await calls.call(Service.close_stream, pb.CloseStreamRequest(stream=id), "read", None)
 
 
 def _replies_of(part: pb.StreamPart) -> Iterator[Reply]:

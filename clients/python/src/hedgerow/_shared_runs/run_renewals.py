@@ -9,7 +9,7 @@ from .._runtime.clock import now
 from .._transport.connection import Connection
 from .._transport.service import Service
 from .limits import MAX_SHARED
-from .run_service_route import RunServiceRoute
+from .run_service_calls import RunServiceCalls
 
 _SLOW_RENEWAL = 0.5
 """A request that takes this many seconds is slow. That is half of the time until an attempt's next renewal."""
@@ -18,18 +18,20 @@ _SLOW_FOR = 2
 
 
 class RunRenewals:
-    def __init__(self, route: RunServiceRoute) -> None:
+    def __init__(self, run_service: RunServiceCalls) -> None:
         self.shared = SharedRenewals(MAX_SHARED, self._send)
         self.slow_until = -math.inf
         """Until then the client starts fewer attempts, since each further one needs renewals too."""
-        self._route = route
+        self._run_service = run_service
 
     async def _send(self, runs: list[pb.RenewRunRequest], only_at: Connection, timeout: float) -> RenewalResult | None:
-        if self._route.is_refused:
+        if self._run_service.is_refused:
             return None
         sent_at = now()
         try:
-            response = await self._route.call(Service.renew_runs, pb.RenewRunsRequest(runs=runs), timeout, only_at)
+            response = await self._run_service.call(
+                Service.renew_runs, pb.RenewRunsRequest(runs=runs), timeout, only_at
+            )
         finally:
             if now() - sent_at >= _SLOW_RENEWAL:
                 self.slow_until = now() + _SLOW_FOR

@@ -13,7 +13,7 @@ from .._runtime.timers import Timer
 from .._transport.calls import Calls
 from .._transport.service import Service
 from .limits import COLLECT_TIME, MAX_SHARED, REQUEST_TIMEOUT
-from .run_service_route import RunServiceRoute
+from .run_service_calls import RunServiceCalls
 
 _RETRY_PAUSE = 1
 """Seconds before a failed AwaitRuns is sent again. The failed call has already retried with back-off."""
@@ -44,9 +44,9 @@ class SharedWaits:
     its own.
     """
 
-    def __init__(self, calls: Calls, route: RunServiceRoute) -> None:
+    def __init__(self, calls: Calls, run_service: RunServiceCalls) -> None:
         self._calls = calls
-        self._route = route
+        self._run_service = run_service
         self._unsent: dict[_Waiter, None] = {}
         self._not_full: _Request | None = None
         """The only request in flight with fewer than MAX_SHARED schedules."""
@@ -98,7 +98,7 @@ class SharedWaits:
         message = pb.AwaitRunsRequest(schedules=[waiter.schedule for waiter in request.waiters])
         delay = 0
         try:
-            response = await self._route.call(Service.await_runs, message, REQUEST_TIMEOUT)
+            response = await self._run_service.call(Service.await_runs, message, REQUEST_TIMEOUT)
             # `response` is None if a node or proxy has refused AwaitRuns. All the request's schedules are then woken,
             # and call AcquireRun themselves.
             due = set(range(len(request.waiters)) if response is None else response.due)

@@ -8,7 +8,6 @@ from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_text, check_type, seconds_of
 from .._batches.byte_batch import invalid_response_error
-from .._batches.transfer_call import transfer_call
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.fork import ForkGuard
@@ -59,7 +58,7 @@ class RemoteStore:
         timeout, refusals = _RECORDS_TIMEOUT if self.calls.has_default_timeout else None, 0
         while True:
             try:
-                return await transfer_call(self.calls, method, request, timeout)
+                return await self.calls.call(method, request, "read", timeout)
             except HedgerowError as error:
                 if error.code != "overloaded":
                     raise
@@ -71,7 +70,7 @@ class RemoteStore:
                 await sleep(pause)
 
     async def find(self, timeout: Seconds | None = None) -> pb.SpillStatus:
-        response = await transfer_call(self.calls, Service.spill_find, pb.SpillFindRequest(store=self.handle), timeout)
+        response = await self.calls.call(Service.spill_find, pb.SpillFindRequest(store=self.handle), "read", timeout)
         if response.store is None:
             raise invalid_response_error("no spill store")
         return response.store
@@ -85,7 +84,7 @@ class RemoteStore:
         self.fork_guard.check()
         self.closed.abort(self.closed_error())
         if not self.is_freed:
-            await transfer_call(self.calls, Service.spill_free, pb.SpillFreeRequest(handle=self.handle))
+            await self.calls.call(Service.spill_free, pb.SpillFreeRequest(handle=self.handle), "read", None)
             self.is_freed = True
 
 
@@ -106,13 +105,13 @@ async def open_store(
     limits = pb.SpillLimits(memory_bytes=memory_bytes, disk_bytes=disk_bytes)
     if expiry is not None:
         limits.expiry = Duration.from_timedelta(timedelta(0, seconds_of("expiry", expiry, _MIN_EXPIRY, _MAX_EXPIRY)))
-    response = await transfer_call(calls, Service.spill_open, pb.SpillOpenRequest(name=name, limits=limits), timeout)
+    response = await calls.call(Service.spill_open, pb.SpillOpenRequest(name=name, limits=limits), "read", timeout)
     return RemoteStore(calls, response.store)
 
 
 async def find_store(calls: Calls, name_or_handle: str, timeout: Seconds | None) -> RemoteStore:
     check_text(name_or_handle=name_or_handle)
-    response = await transfer_call(calls, Service.spill_find, pb.SpillFindRequest(store=name_or_handle), timeout)
+    response = await calls.call(Service.spill_find, pb.SpillFindRequest(store=name_or_handle), "read", timeout)
     return RemoteStore(calls, response.store)
 
 

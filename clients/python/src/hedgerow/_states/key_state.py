@@ -51,7 +51,7 @@ class KeyState(Generic[State, Event]):
             By default 192 of each may run.
             If an alarm awaits a call to a key whose alarm is due, that alarm may run beyond the limit.
         version: Version of the state's type. Raise it when you rename or convert a field. A handler never gets a state
-            of a higher version: the sender gets `no_handler`. Above 1, all nodes need release 0.7.0 or later.
+            of a higher version: the sender gets `no_handler`.
         migrate: Gets the JSON object of an older state and that state's version, and returns the object of `version`.
             It must be pure: it runs for each step and read, until a step changes the state.
         dropped_fields: Names of the fields, at any depth, that the type no longer has and that a step may lose.

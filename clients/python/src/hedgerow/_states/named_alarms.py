@@ -80,7 +80,7 @@ def alarm(
     It decorates a method of an actor, or a function for `alarms` of `KeyState`. A handler sets the alarm by passing
     that function to `step.set_alarm` or `step.set_alarm_at`. The function runs at least once, and again after an error.
 
-    An actor has at most 16 named alarms, and needs nodes of 0.8.0 or later. Due alarms run in the order of their
+    An actor has at most 16 named alarms. Due alarms run in the order of their
     times, then of their names. An alarm that fails delays no other, but an alarm that hangs does. When you deploy other
     options, they also apply to the alarms that are already pending.
 

@@ -34,7 +34,7 @@ class PendingAlarm:
     """The alarm's time as a handler sees it in `step.alarm_time` or `step.alarm_time_of`.
 
     It equals `time` once the test has set the key's clock. Until then it is the real time plus the delay, even if an
-    earlier alarm has advanced that clock. Tests written for release 0.6.0 expect that.
+    earlier alarm has advanced that clock.
     """
     attempts: int = 0
     """Number of failed attempts."""

@@ -127,7 +127,7 @@ def _write_request(change: pb.StepChange | pb.NamedAlarmChange, request: AlarmRe
     if isinstance(request, datetime):
         at_ms = max(0, -((_EPOCH - request) // _MILLISECOND))  # rounded up, so the alarm is never early
         change.alarm_at_ms = float(at_ms)
-        # An older node ignores `alarm_at_ms`, and reads only this delay.
+        # A node reads only `alarm_at_ms`. The test helpers read this delay.
         change.alarm_in_ms = max(0.0, at_ms - (now - _EPOCH) / _MILLISECOND)
     elif request == "cancel":
         change.cancel_alarm = True

@@ -34,7 +34,7 @@ _MAX_BATCH_BYTES = 256 * 1024
 _CALL_OVERHEAD = 40
 """Maximum bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context."""
 _UNSUPPORTED_PAUSE = 60
-"""Seconds without batches after a refused one. An older node gets few of them, and its update is noticed soon."""
+"""Seconds without batches after a refused one. A proxy gets few of them, and its correction is noticed soon."""
 
 
 class CallQueue:

@@ -13,7 +13,6 @@ from protobuf.wkt import Timestamp
 from .._arguments import Seconds, seconds_of
 from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._older import uncomparable_version_error
 from .._runtime.clock import backoff, now
 from .._runtime.loop_thread import LoopThread
 from .._runtime.per_loop import PerLoop
@@ -215,7 +214,7 @@ class Calls:
         try:
             return await connection.call(method, request, timeout, self.closed, headers)
         except HedgerowError as error:
-            self._handle_failure(connection, request, error, sent_at, timeout)
+            self._handle_failure(connection, error, sent_at, timeout)
             raise
 
     def fail_over(self, failed: Connection) -> None:
@@ -310,7 +309,7 @@ class Calls:
         try:
             return connection.call_blocking(call.method, call.request, timeout, loop)
         except HedgerowError as error:
-            self._handle_failure(connection, call.request, error, sent_at, timeout)
+            self._handle_failure(connection, error, sent_at, timeout)
             raise
 
     def _next_timeout(self, call: _Call[Any, Any]) -> float:
@@ -330,14 +329,10 @@ class Calls:
             self._log_time.update(cast(Any, response).timestamp)
         return response
 
-    def _handle_failure(
-        self, connection: Connection, request: object, error: HedgerowError, sent_at: float, timeout: float
-    ) -> None:
+    def _handle_failure(self, connection: Connection, error: HedgerowError, sent_at: float, timeout: float) -> None:
         """Fails over after an attempt's transient error. Raises another error if that names the cause better."""
         if is_transient(error):
             self.fail_over(connection)
-        if unsupported := uncomparable_version_error(connection.address, error, _conditions_of(request).values()):
-            raise unsupported from None
         if error.code == "timeout":
             connection.reconnect()  # its other connections may be silent too
             problem, due_at = f"the call to {connection.address} has timed out", sent_at + timeout + grace_of(timeout)
@@ -373,7 +368,7 @@ class Calls:
         return True
 
     async def _fetch_valid_until(self, deadline: float) -> Timestamp | None:
-        """Reads the log's time. Returns None if the node reports none, as older releases do."""
+        """Reads the log's time. Returns None if the node reports none."""
         try:
             status = await self._complete(_Call(Service.status, pb.StatusRequest(ask_log_time=True), "read", deadline))
             self._log_time.update(status.log_time)

@@ -4,9 +4,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from typing import TypeVar
 
 from .._arguments import check_count, check_type
-from .._from_wire import entry_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._types import Entry
 
 _Request = TypeVar("_Request", bound=pb.GetRequest | pb.ListRequest | pb.KeysRequest)
 _Page = TypeVar("_Page", bound=pb.GetResponse | pb.ListResponse | pb.KeysResponse)
@@ -35,9 +33,3 @@ def history_request(key: str, limit: int | None) -> pb.GetRequest:
     check_type(str, key=key)
     check_count(1, limit=1 if limit is None else limit)
     return pb.GetRequest(key=key, limit=limit or _ALL_VERSIONS, page_token="")
-
-
-def extend_history(entries: list[Entry], page: pb.GetResponse) -> None:
-    if not page.has_field("next_page_token"):
-        entries.clear()  # an older node sends all versions at once
-    entries.extend(map(entry_of, page.entries))

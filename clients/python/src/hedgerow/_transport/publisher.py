@@ -9,7 +9,6 @@ from functools import partial
 
 from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._older import missing_topics_error
 from .._runtime.clock import now
 from .._runtime.timers import Timer, sleep
 from .._topics import check_message_size, topic_size_of
@@ -163,7 +162,7 @@ class Publisher:
             await self._calls.attempt(Service.publish, request, self._calls.timeout, calls[0].headers)
             error = None
         except HedgerowError as failure:
-            error = missing_topics_error(address, failure) or failure
+            error = failure
         self._in_flight = []
         # After `internal` the node may have the messages too. A number that is used twice would hide that.
         turn.is_used = error is None or is_outcome_unknown(error) or error.code == "internal"

@@ -48,8 +48,7 @@ def is_permanent_refusal(error: HedgerowError, conditions: Mapping[str, str]) ->
     """
     if error.code != "conflict":
         return error.code == "fenced"
-    # Older releases name no key, and have one condition.
-    version = next((version for key, version in conditions.items() if error.key in (None, key)), "")
+    version = conditions.get(error.key or "", "")
     return error.current is not None and version not in ("", "-")
 
 

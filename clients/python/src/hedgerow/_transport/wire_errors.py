@@ -15,7 +15,6 @@ from connectrpc.errors import ConnectError
 
 from .._errors import HedgerowError, RejectedError, Rejection
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._older import missing_call_error, older_reason
 
 ENCODING_ERRORS = (TypeError, ValueError, OverflowError)
 
@@ -39,7 +38,6 @@ _NEVER_FORWARDED = re.compile(
     rb"|No server is available to handle this request"  # HAProxy
     rb"|503 Service Temporarily Unavailable</h1></center>\s*<hr><center>nginx"  # nginx
     rb"|^no available server"  # Traefik
-    rb"|^the node is starting"  # a node of 0.1.0
 )
 """The pages of a 503 which prove that no node got the request. Platforms also send that status if a node dies during a
 call, and so does Envoy with other reasons. After its own retries Envoy names only the last reason."""
@@ -57,7 +55,7 @@ def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowErro
 
 
 def with_route_fix(error: HedgerowError, service: str) -> HedgerowError:
-    """For a call of a later service. A proxy that was set up for 0.8.0 may pass only HedgerowService."""
+    """For a call of another service than HedgerowService. A proxy may pass only that one by mistake."""
     if error._is_from_node or error._reason == "no_route":
         return error
     message = f"{error.message}; if other calls work, route /{service}/ to a node too"
@@ -141,10 +139,9 @@ def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> He
     if detail is None:
         return None
     reason, why = detail.reason, "" if detail.facts is None else detail.facts.why
-    if not reason:
-        reason, why = older_reason(detail.code, message)
     if reason == "unknown_method":
-        error = missing_call_error(address, message)
+        fix = "update the node, or correct the address"
+        error = HedgerowError("not_supported", f"{address} lacks this call ({message}): {fix}")
     else:
         current = detail.current if detail.has_field("current") else None
         error = HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)

@@ -12,7 +12,7 @@ from .pacer import Pacer
 from .unread_responses import UnreadResponses
 
 _FALLBACK_TIME = 60
-"""Seconds of single streams after a refused feed. An older node gets few feeds, and its update is noticed soon."""
+"""Seconds of single streams after a refused feed. A proxy gets few feeds, and its correction is noticed soon."""
 _MAX_FAILED_CHANGES = 3
 """Feeds in a row that end by a failed change, as behind a balancer whose nodes cannot reach each other."""
 

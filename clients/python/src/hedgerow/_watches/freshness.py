@@ -1,6 +1,5 @@
 """The age of a mirror's responses."""
 
-from .._older import UNTIMED_FRESHNESS
 from .._runtime.clock import now
 
 MAX_LAG = 5
@@ -27,7 +26,7 @@ class StreamFreshness:
     def fresh_until(self, elapsed: float | None) -> float:
         """Records a response that has just arrived. Returns the time at which it becomes too old for a mirror."""
         if elapsed is None:
-            return now() + UNTIMED_FRESHNESS
+            return now() + MAX_LAG
         last_elapsed, last_sent_at = self._last or (elapsed, now())
         latest = now() - (self.backlog if elapsed - last_elapsed > _MAX_BASELINE_AGE else 0)
         sent_at = min(latest, last_sent_at + (elapsed - last_elapsed) * _MAX_CLOCK_RATE)

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._older import missing_topics_error
 from .._runtime.clock import now
 from .._transport.calls import has_time_for_retry, share_of
 from .._transport.connection import Connection
@@ -69,7 +68,6 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
 
     def _note_response(self) -> None:
         self.is_confirmed = True
-        self.streams.end_warning("not_supported")
         self.streams.end_warning("outage")
         super()._note_response()
 
@@ -81,17 +79,10 @@ class Subscription(ResumedStream[TopicResponse, TopicMessage]):
         return self.is_confirmed and super()._may_try_token()
 
     def _may_retry(self, error: HedgerowError, connection: Connection, pause: float) -> bool:
-        unsupported = missing_topics_error(connection.address, error)
         if not self.is_confirmed:
-            if unsupported is not None:
-                raise unsupported from None
             return is_transient(error) and has_time_for_retry(pause, self._give_up_at or math.inf)
-        if unsupported is None:
-            self._log_outage(error)
-            return super()._may_retry(error, connection, pause)
-        self.streams.warn_once("not_supported", "subscriptions wait for a node with topics: %s", unsupported)
-        self.streams.calls.fail_over(connection)
-        return True
+        self._log_outage(error)
+        return super()._may_retry(error, connection, pause)
 
     def _log_outage(self, error: HedgerowError) -> None:
         is_outage = self._is_resuming and is_transient(error) and error.code != "overloaded"

@@ -6,7 +6,6 @@ import { testFolder } from "../../../../kit/cli/process-kit.ts";
 import { serve } from "../../../../kit/cli/serve-kit.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { freePort } from "../../../../kit/ports.ts";
-import { RELEASE_57A2479A } from "../../../../kit/released.ts";
 import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
 import { until } from "../../../../kit/wait.ts";
 import { NOBODY } from "../../client-kit.ts";
@@ -32,12 +31,9 @@ test("the wait for a node ends after waitMs, and at its signal", async () => {
   await expectCode(attachTo(NOBODY, { signal: AbortSignal.timeout(50) }), "canceled");
 });
 
-test("a node without the flag, and one of an older release, name the flag", async () => {
-  const folder = await testFolder();
-  const older = [await RELEASE_57A2479A.binary()];
-  for (const { url } of await Promise.all([serveAlone([]), serve(folder, [], older)])) {
-    expect((await expectCode(attachTo(url), "not_supported")).message).toContain("--attach");
-  }
+test("a node without the flag names the flag", async () => {
+  const { url } = await serveAlone([]);
+  expect((await expectCode(attachTo(url), "not_supported")).message).toContain("--attach");
 });
 
 test("without a store a process has members and a sharder, and other work names the missing flag", async () => {

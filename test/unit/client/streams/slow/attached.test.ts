@@ -2,11 +2,9 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { connect, type LogFields, silentLogger, textOf } from "../../../../../src/client/node.ts";
 import { testFolder } from "../../../../kit/cli/process-kit.ts";
-import { serve } from "../../../../kit/cli/serve-kit.ts";
 import { expectCode } from "../../../../kit/errors.ts";
-import { RELEASE_DD91C41B } from "../../../../kit/released.ts";
 import { until } from "../../../../kit/wait.ts";
-import { ATTACH, attachTo, serveAlone } from "../../attach/slow/attach-kit.ts";
+import { attachTo, serveAlone } from "../../attach/slow/attach-kit.ts";
 import { outcomeOf } from "../../scripted-transfers.ts";
 
 const CLIENT = join(import.meta.dir, "../../../../../clients/node/lib/client-node.js");
@@ -97,22 +95,6 @@ test("on Node, close flushes a writer, and neither an abandoned writer or reader
     for await (const reply of open.streamToLeader((await kept[1].next()).value)) console.log(reply[0]);`,
   );
   expect(await Bun.$`node ${program} ${url}`.text()).toBe("97\n98\n");
-});
-
-test("at a node of 0.6.0, spill stores, streams and their handlers are not_supported", async () => {
-  const folder = await testFolder();
-  const program = [await RELEASE_DD91C41B.binary()];
-  const { url } = await serve(folder, ATTACH, program);
-  const node = await attachTo(url, { onBroadcast: () => Promise.reject(new Error("no paper")) });
-  for (const call of [
-    () => node.spill("lines"),
-    () => node.findSpill("lines"),
-    () => node.streamToLeader(["one"]).next(),
-    () => attachTo(url, { onStream: (messages) => messages }),
-  ])
-    expect((await expectCode(call(), "not_supported")).message).toContain("older than 0.7.0");
-  const replies = await Array.fromAsync(node.broadcastStream("a"));
-  expect(replies).toMatchObject([{ error: { code: "outcome_unknown", message: "no paper" } }]);
 });
 
 test("on Node, a program that ends with an open writer flushes it, or else warns", async () => {

@@ -1,7 +1,6 @@
 import type { ShardView } from "../hashing/node.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Actors } from "./actors.ts";
-import type { ClusterClient } from "./cluster.ts";
 import type { ClusterMember } from "./cluster-member.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 import type { Handler, HandlerContext, KeyContext, SendContext } from "./handlers.ts";
@@ -18,7 +17,7 @@ import type { StreamContext, StreamHandler } from "./messages.ts";
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
  */
-export interface AttachedNode extends ClusterMember, ClusterClient {
+export interface AttachedClient extends ClusterMember, ConnectedClient {
   /**
    * Asks the node which member should own a key; null if it knows none. Throws `not_supported` without `--shards`.
    *
@@ -28,10 +27,6 @@ export interface AttachedNode extends ClusterMember, ClusterClient {
   ownerOf(key: string, options?: CallOptions): Promise<MemberInfo | null>;
   /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
   readonly sharder: AttachedSharder;
-}
-
-/** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
-export interface AttachedClient extends AttachedNode, ConnectedClient {
   /**
    * Whether the node has once accepted all work of this process, such as each actor's prefix. It then stays true, also
    * in an outage. With `background`, use it for the readiness probe.

@@ -479,19 +479,3 @@ export interface Cluster extends AsyncDisposable {
    */
   listMembers(options?: CallOptions): Promise<MemberInfo[]>;
 }
-
-/** A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop meanwhile. */
-export interface ClusterClient extends Cluster {
-  /**
-   * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. The signals of
-   * held locks and permits abort, and their work has 5 s to end. Otherwise the lock or permit is left to expire. A job,
-   * task or handler that awaits `close` continues at once, and other such work must not await it. Later calls
-   * throw `stopped`. Idempotent. Disposing does the same.
-   *
-   * @example
-   * const client = connect("http://127.0.0.1:9090");
-   * await client.put("greeting", "hello");
-   * await client.close();
-   */
-  close(): Promise<void>;
-}

@@ -1,6 +1,7 @@
 import type { CallOptions } from "../runtime/runtime.ts";
+import type { ActorEraser } from "./actor-eraser.ts";
 import type { ClientSpillStore } from "./client-spill.ts";
-import type { ClusterClient } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import type {
   BroadcastOptions,
   BroadcastReply,
@@ -11,11 +12,8 @@ import type {
 } from "./messages.ts";
 import type { SpillLimits } from "./spill.ts";
 
-/**
- * The result of `connect`: a `ClusterClient` with the library's streams and spill stores. All of these methods but
- * `broadcastStream` throw `not_supported` at a node before 0.7.0.
- */
-export interface ConnectedClient extends ClusterClient {
+/** The result of `connect`. Its locks, permits and ephemeral keys last until it closes, even if nodes stop meanwhile. */
+export interface ConnectedClient extends Cluster, ActorEraser {
   /**
    * Like `broadcast`, but yields each reply as it arrives. The message leaves when the loop begins.
    *
@@ -74,4 +72,16 @@ export interface ConnectedClient extends ClusterClient {
    * const store = await connected.findSpill(handle); // in any process
    */
   findSpill(nameOrHandle: string, options?: CallOptions): Promise<ClientSpillStore>;
+  /**
+   * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. The signals of
+   * held locks and permits abort, and their work has 5 s to end. Otherwise the lock or permit is left to expire. A job,
+   * task or handler that awaits `close` continues at once, and other such work must not await it. Later calls
+   * throw `stopped`. Idempotent. Disposing does the same.
+   *
+   * @example
+   * const client = connect("http://127.0.0.1:9090");
+   * await client.put("greeting", "hello");
+   * await client.close();
+   */
+  close(): Promise<void>;
 }

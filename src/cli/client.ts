@@ -4,9 +4,8 @@ import {
   clientOf,
   createClient,
   type HedgerowClient,
-  type ProtocolClient,
 } from "../client/client.ts";
-import { type FullClient, protocolClientOf } from "../client/protocol-client.ts";
+import { protocolClientOf } from "../client/protocol-client.ts";
 import { FetchFailure, isBareTimeout } from "../client/transport/connection.ts";
 import { checkClientOptions, type ClientOptions } from "../client/client-options.ts";
 import { Renewer } from "../client/lease/renewer.ts";
@@ -54,7 +53,7 @@ interface Calls extends ServerChoice {
  * A command's work. `hints` is for calls that the command can do without. It tries each once, and briefly, since a proxy
  * may never pass it on.
  */
-type Work<T> = (client: FullClient, hints: FullClient) => Promise<T>;
+type Work<T> = (client: HedgerowClient, hints: HedgerowClient) => Promise<T>;
 
 /**
  * Calls `use` with a client of the servers, and returns the result. By default the client's calls end by the timeout,
@@ -130,7 +129,7 @@ export function withWholeTime(error: unknown, whole: string): unknown {
 }
 
 /** Returns a client that uses these settings as defaults for its calls. */
-function withSettings(client: ProtocolClient, settings: () => CallOptions): FullClient {
+function withSettings(client: HedgerowClient, settings: () => CallOptions): HedgerowClient {
   const callOf = ({ localName }: DescMethod) => {
     const call = client[localName as "status"];
     return (request: object, options?: CallOptions) => call(request, { ...settings(), ...options });
@@ -199,7 +198,7 @@ export class OpenServers implements AsyncDisposable {
     return { holding, renewer: new Renewer(clock, random, calls.addresses) };
   }
 
-  client(options: Partial<ClientOptions> = {}): ProtocolClient {
+  client(options: Partial<ClientOptions> = {}): HedgerowClient {
     return createClient({
       addresses: this.urls,
       graceMs: GRACE_MS,
@@ -210,7 +209,7 @@ export class OpenServers implements AsyncDisposable {
   }
 
   /** A client that retries nothing, and calls the server that was called last. */
-  hintClient(settings: () => CallOptions): FullClient {
+  hintClient(settings: () => CallOptions): HedgerowClient {
     return protocolClientOf(({ localName }) => (request: object) => {
       const client = this.client({ retries: 0, addresses: this.url || this.urls });
       return client[localName as "status"](request, settings());

@@ -1,57 +1,21 @@
 import type { Client } from "@connectrpc/connect";
-import type { ActorService, HedgerowService, RunService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  ActorService,
+  HedgerowService,
+  InboxService,
+  RunService,
+  ScheduleService,
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
 /** The client calls the batch methods by itself. */
-type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
+type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims"> &
+  Client<typeof ActorService> &
+  Client<typeof RunService> &
+  Client<typeof ScheduleService> &
+  Client<typeof InboxService>;
 
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 export type HedgerowClient = Methods & MethodExamples;
-
-/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of the other services. */
-export type ProtocolClient = HedgerowClient &
-  ActorMethods &
-  ActorMethodExamples &
-  RunMethods &
-  RunMethodExamples;
-
-type RunMethods = Client<typeof RunService>;
-
-type RunMethodExamples = {
-  /**
-   * @example
-   * const schedules = [{ name: "report", cron: "@every 1s" }];
-   * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
-   */
-  awaitRuns: RunMethods["awaitRuns"];
-  /**
-   * @example
-   * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
-   * if (run) await client.renewRuns({ runs: [{ name: "report", token }] });
-   */
-  renewRuns: RunMethods["renewRuns"];
-};
-
-type ActorMethods = Client<typeof ActorService>;
-
-type ActorMethodExamples = {
-  /**
-   * @example
-   * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
-   */
-  getActor: ActorMethods["getActor"];
-  /**
-   * @example
-   * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
-   *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
-   * }
-   */
-  changeAlarm: ActorMethods["changeAlarm"];
-  /**
-   * @example
-   * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
-   */
-  eraseActor: ActorMethods["eraseActor"];
-};
 
 /** Adds an example to each method's description, which comes from the schema. */
 type MethodExamples = {
@@ -461,4 +425,71 @@ type MethodExamples = {
    * const { members } = await client.lookUpSharder({ key: "tenant-1", count: 2 });
    */
   lookUpSharder: Methods["lookUpSharder"];
+  /**
+   * @example
+   * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
+   */
+  getActor: Methods["getActor"];
+  /**
+   * @example
+   * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
+   *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
+   * }
+   */
+  changeAlarm: Methods["changeAlarm"];
+  /**
+   * @example
+   * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
+   */
+  eraseActor: Methods["eraseActor"];
+  /**
+   * @example
+   * const schedules = [{ name: "report", cron: "@every 1s" }];
+   * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
+   */
+  awaitRuns: Methods["awaitRuns"];
+  /**
+   * @example
+   * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+   * if (run) await client.renewRuns({ runs: [{ name: "report", token }] });
+   */
+  renewRuns: Methods["renewRuns"];
+  /**
+   * @example
+   * for (const { name, runs } of (await client.schedules({})).schedules) {
+   *   if (runs[0]?.outcome === "failed") await client.repeatRun({ name, time: runs[0].time });
+   * }
+   */
+  repeatRun: Methods["repeatRun"];
+  /**
+   * @example
+   * console.log(await client.sharedSchedules({}));
+   */
+  sharedSchedules: Methods["sharedSchedules"];
+  /**
+   * @example
+   * console.log(await client.countQueuedCalls({}));
+   */
+  countQueuedCalls: Methods["countQueuedCalls"];
+  /**
+   * @example
+   * const { calls } = await client.listQueuedCalls({ prefix: "games/" });
+   */
+  listQueuedCalls: Methods["listQueuedCalls"];
+  /**
+   * @example
+   * await client.retryQueuedCalls({ prefix: "games/" });
+   */
+  retryQueuedCalls: Methods["retryQueuedCalls"];
+  /**
+   * @example
+   * await client.discardQueuedCalls({ key: "games/7", all: true });
+   */
+  discardQueuedCalls: Methods["discardQueuedCalls"];
+  /**
+   * @example
+   * const { calls } = await client.listQueuedCalls({ prefix: "games/" });
+   * const { newIds } = await client.importQueuedCalls({ calls, dryRun: true });
+   */
+  importQueuedCalls: Methods["importQueuedCalls"];
 };

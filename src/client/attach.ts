@@ -1,4 +1,3 @@
-import type { ActorEraser } from "../api/actor-eraser.ts";
 import type { AttachedClient } from "../api/attached-node.ts";
 import { AttachedCluster } from "./attach/attached-cluster.ts";
 import type { AttachOptions } from "./attach-options.ts";
@@ -29,6 +28,6 @@ import { WEB_PLATFORM } from "./connect.ts";
 export function attach(
   address: string,
   options?: AttachOptions,
-): Promise<AttachedClient & ActorEraser> {
+): Promise<AttachedClient> {
   return AttachedCluster.open(address, options, WEB_PLATFORM);
 }

@@ -5,7 +5,7 @@ import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { untilLeft, withLeaveSignal } from "../runtime/iteration.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
-import type { HedgerowClient, ProtocolClient } from "./api.ts";
+import type { HedgerowClient } from "./api.ts";
 import { type ProtocolCall, protocolClientOf } from "./protocol-client.ts";
 import { Calls } from "./transport/calls.ts";
 import { reopenedWhenRefused } from "./transport/resumed-stream.ts";
@@ -16,7 +16,7 @@ import { watchPrefix } from "./transport/watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./client-options.ts";
 import { checkRequest } from "./transport/check-request.ts";
 
-export type { HedgerowClient, ProtocolClient };
+export type { HedgerowClient };
 
 /**
  * Creates a client for browsers, Node, Deno and Bun. All errors are HedgerowErrors. Leaving a stream by `break` or
@@ -36,7 +36,7 @@ export type { HedgerowClient, ProtocolClient };
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });
  * await client.put({ key: "greeting", value: "hello" });
  */
-export function createClient(options: ClientOptions): ProtocolClient {
+export function createClient(options: ClientOptions): HedgerowClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
   const client = clientOf(calls, runtime.clock);
@@ -58,7 +58,7 @@ function leavable(call: ProtocolCall): ProtocolCall {
     );
 }
 
-export function clientOf(calls: Calls, clock: Clock): ProtocolClient {
+export function clientOf(calls: Calls, clock: Clock): HedgerowClient {
   const functions = (method: DescMethod) =>
     BATCH_METHODS.includes(method) ? null : checked(method, functionOf(calls, clock, method));
   return protocolClientOf(functions);

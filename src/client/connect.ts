@@ -1,4 +1,3 @@
-import type { ActorEraser } from "../api/actor-eraser.ts";
 import type { ConnectedClient } from "../api/connected-client.ts";
 import { usageError } from "../errors.ts";
 import { RemoteCluster } from "./cluster/remote-cluster.ts";
@@ -24,6 +23,6 @@ export const WEB_PLATFORM: Platform = {
 export function connect(
   addresses: ConnectOptions | ConnectOptions["addresses"],
   options?: Omit<ConnectOptions, "addresses">,
-): ConnectedClient & ActorEraser {
+): ConnectedClient {
   return new RemoteCluster(connectOptionsOf(addresses, options), WEB_PLATFORM);
 }

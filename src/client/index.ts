@@ -25,7 +25,6 @@ export type {
 } from "../api/keys.ts";
 export type {
   AttachedClient,
-  AttachedNode,
   AttachedSharder,
   AttachedStreamContext,
   AttachHandlers,
@@ -121,7 +120,7 @@ export type {
   PermitOptions,
   Semaphore,
 } from "../api/locks.ts";
-export type { Cluster, ClusterClient } from "../api/cluster.ts";
+export type { Cluster } from "../api/cluster.ts";
 export type { Subscription, TopicMessage } from "../api/topics.ts";
 export type { ShardView } from "../hashing/node.ts";
 export { type LogFields, type Logger, silentLogger } from "../observe/logger.ts";
@@ -136,7 +135,7 @@ export type {
 } from "../api/schedules.ts";
 export { attach } from "./attach.ts";
 export type { AttachOptions } from "./attach-options.ts";
-export { createClient, type HedgerowClient, type ProtocolClient } from "./client.ts";
+export { createClient, type HedgerowClient } from "./client.ts";
 export { connect } from "./connect.ts";
 export type { ConnectOptions, ConnectTls } from "./connect-options.ts";
 export type { ClientOptions } from "./client-options.ts";

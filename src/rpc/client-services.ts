@@ -8,10 +8,7 @@ import {
   ScheduleService,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
-/**
- * The services of the client API. A released service gains no method, since its generated interfaces would then no
- * longer fit users' fakes.
- */
+/** The services of the client API. */
 export const CLIENT_SERVICES = [
   HedgerowService,
   ActorService,

@@ -4,12 +4,10 @@ export {
   type OfflineActorOptions,
   offlineActor,
   runQueuedCall,
-  type SimulatedActor,
 } from "./offline-actor.ts";
 export {
   type OfflineKey,
   type OfflineKeyOptions,
   offlineKey,
-  type SimulatedKey,
 } from "./offline-key.ts";
-export { type StartedNode, startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";
+export { startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";

@@ -31,7 +31,7 @@ export interface OfflineActorOptions<State> {
 }
 
 /** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
-export interface OfflineActor<State, Methods> {
+export interface OfflineActor<State, Methods> extends PassingTime {
   /** The actor's methods, with a caller's results and errors. As on a node, a call first fires the due alarms. */
   readonly call: ActorCalls<Methods>;
   /** A copy of the state; the initial state if none is stored. */
@@ -64,10 +64,6 @@ export interface OfflineActor<State, Methods> {
    * console.log(auction.alarmTimeOf("remind"));
    */
   alarmTimeOf(name: string): Date | null;
-}
-
-/** The result of `offlineActor`: an offline actor in which time can pass, and whose calls can have an id. */
-export interface SimulatedActor<State, Methods> extends OfflineActor<State, Methods>, PassingTime {
   /**
    * Returns the actor's methods with the id of one call, as a handle's `with` does. The id expires by the actor's `time`.
    * A timeout and a signal have no effect.
@@ -78,7 +74,7 @@ export interface SimulatedActor<State, Methods> extends OfflineActor<State, Meth
   with(options: SendToOwnerOptions): ActorCalls<Methods>;
 }
 
-/** Lets `runQueuedCall` reach an offline actor. A new member of `SimulatedActor` would break the users' fakes of it. */
+/** Lets `runQueuedCall` reach an offline actor. */
 const receivers = new WeakMap<
   object,
   { key: string; send(message: string): Promise<Uint8Array> }
@@ -97,7 +93,7 @@ const receivers = new WeakMap<
 export function offlineActor<State extends object, Methods>(
   declaration: CallableActor<State, Methods>,
   options: OfflineActorOptions<NoInfer<State>> = {},
-): SimulatedActor<State, Methods> {
+): OfflineActor<State, Methods> {
   const keyState = checkedActor("offlineActor", declaration);
   checkOptionNames("offlineActor", options, ["id", "state", "stored", "time", "node"]);
   const clock = new OfflineClock();
@@ -111,7 +107,7 @@ export function offlineActor<State extends object, Methods>(
     memory.send(new TextEncoder().encode(message), "due alarm first", callId);
   const callsWith = (idOf: () => CallId | undefined) =>
     actorCalls<Methods>(keyState, site, (message) => send(message, idOf()));
-  const offline: SimulatedActor<State, Methods> = {
+  const offline: OfflineActor<State, Methods> = {
     call: callsWith(() => undefined),
     with(callOptions) {
       checkOwnerCall("with", {}, callOptions);

@@ -21,7 +21,7 @@ export interface OfflineKeyOptions<State extends object, Node = unknown> {
 }
 
 /** A key whose state and alarm are in memory. Its steps run one at a time, and their signals never abort. */
-export interface OfflineKey<State extends object> {
+export interface OfflineKey<State extends object> extends PassingTime {
   /** A copy of the stored state; null if the key has none. */
   readonly state: State | null;
   /** The delay with which the pending alarm was set; null if there is none. It fires only by `ringAlarm` and `passTime`. */
@@ -70,9 +70,6 @@ export interface PassingTime {
   passTime(ms: number): Promise<void>;
 }
 
-/** The result of `offlineKey`: an offline key in which time can pass. */
-export interface SimulatedKey<State extends object> extends OfflineKey<State>, PassingTime {}
-
 /**
  * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
  * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
@@ -85,7 +82,7 @@ export interface SimulatedKey<State extends object> extends OfflineKey<State>, P
 export function offlineKey<State extends object, Node>(
   handlers: KeyState<State, Node>,
   options: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>> = {},
-): SimulatedKey<State> {
+): OfflineKey<State> {
   const { key = OFFLINE, state, time, node, ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)

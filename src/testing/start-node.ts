@@ -68,6 +68,13 @@ export interface TestNode extends AsyncDisposable {
    */
   ringAlarm(key: string): Promise<void>;
   /**
+   * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
+   *
+   * @example
+   * await node.ringNamedAlarm("subscriptions/ann", "renew");
+   */
+  ringNamedAlarm(key: string, name: string): Promise<void>;
+  /**
    * Runs a schedule's job once, now, and resolves to the run when it has its `outcome`. A failed job is no error.
    *
    * Throws `not_found` if no service declares the schedule within 3 s, `timeout` if the job has not ended within a
@@ -81,17 +88,6 @@ export interface TestNode extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-/** The result of `startNode`: a test node that can also fire an alarm by its name. */
-export interface StartedNode extends TestNode {
-  /**
-   * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
-   *
-   * @example
-   * await node.ringNamedAlarm("subscriptions/ann", "renew");
-   */
-  ringNamedAlarm(key: string, name: string): Promise<void>;
-}
-
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
  * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
@@ -101,7 +97,7 @@ export interface StartedNode extends TestNode {
  * const node = await startNode();
  * afterAll(node.stop);
  */
-export async function startNode(options: TestNodeOptions = {}): Promise<StartedNode> {
+export async function startNode(options: TestNodeOptions = {}): Promise<TestNode> {
   // Jest gives each test file a copy of the variables, which child processes do not inherit.
   const { flags, env } = withHiddenPassword(flagsOf(options), process.env);
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);

@@ -49,7 +49,7 @@ interface OfflineKeyOptions<State extends object, Node = unknown> {
     readonly node?: Partial<Node> | undefined;
 }
 /** A key whose state and alarm are in memory. Its steps run one at a time, and their signals never abort. */
-interface OfflineKey<State extends object> {
+interface OfflineKey<State extends object> extends PassingTime {
     /** A copy of the stored state; null if the key has none. */
     readonly state: State | null;
     /** The delay with which the pending alarm was set; null if there is none. It fires only by `ringAlarm` and `passTime`. */
@@ -96,9 +96,6 @@ interface PassingTime {
      */
     passTime(ms: number): Promise<void>;
 }
-/** The result of `offlineKey`: an offline key in which time can pass. */
-interface SimulatedKey<State extends object> extends OfflineKey<State>, PassingTime {
-}
 /**
  * Returns a key for unit tests of `keyState`, which needs no node. It runs the step code of `attach` and of the library, so
  * its state passes through JSON. Throws `invalid_argument` for invalid handlers or an invalid state.
@@ -108,7 +105,7 @@ interface SimulatedKey<State extends object> extends OfflineKey<State>, PassingT
  * await game.send("o");
  * console.log(game.state, game.alarmInMs);
  */
-declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): SimulatedKey<State>;
+declare function offlineKey<State extends object, Node>(handlers: KeyState<State, Node>, options?: OfflineKeyOptions<NoInfer<State>, NoInfer<Node>>): OfflineKey<State>;
 
 interface OfflineActorOptions<State> {
     /** `step.key` is the actor's prefix and this id. Default "offline". */
@@ -126,7 +123,7 @@ interface OfflineActorOptions<State> {
     readonly node?: Partial<ClusterMember> | undefined;
 }
 /** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
-interface OfflineActor<State, Methods> {
+interface OfflineActor<State, Methods> extends PassingTime {
     /** The actor's methods, with a caller's results and errors. As on a node, a call first fires the due alarms. */
     readonly call: ActorCalls<Methods>;
     /** A copy of the state; the initial state if none is stored. */
@@ -159,9 +156,6 @@ interface OfflineActor<State, Methods> {
      * console.log(auction.alarmTimeOf("remind"));
      */
     alarmTimeOf(name: string): Date | null;
-}
-/** The result of `offlineActor`: an offline actor in which time can pass, and whose calls can have an id. */
-interface SimulatedActor<State, Methods> extends OfflineActor<State, Methods>, PassingTime {
     /**
      * Returns the actor's methods with the id of one call, as a handle's `with` does. The id expires by the actor's `time`.
      * A timeout and a signal have no effect.
@@ -181,7 +175,7 @@ interface SimulatedActor<State, Methods> extends OfflineActor<State, Methods>, P
  * await auction.ringAlarm();
  * console.log(auction.state.status);
  */
-declare function offlineActor<State extends object, Methods>(declaration: CallableActor<State, Methods>, options?: OfflineActorOptions<NoInfer<State>>): SimulatedActor<State, Methods>;
+declare function offlineActor<State extends object, Methods>(declaration: CallableActor<State, Methods>, options?: OfflineActorOptions<NoInfer<State>>): OfflineActor<State, Methods>;
 /**
  * Runs a result of `queuedCall` on an offline actor, so a test needs no database. It makes one attempt, and throws the
  * errors of a direct call, which a node would show to an operator. Throws `invalid_argument` for another actor's call.
@@ -246,6 +240,13 @@ interface TestNode extends AsyncDisposable {
      */
     ringAlarm(key: string): Promise<void>;
     /**
+     * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
+     *
+     * @example
+     * await node.ringNamedAlarm("subscriptions/ann", "renew");
+     */
+    ringNamedAlarm(key: string, name: string): Promise<void>;
+    /**
      * Runs a schedule's job once, now, and resolves to the run when it has its `outcome`. A failed job is no error.
      *
      * Throws `not_found` if no service declares the schedule within 3 s, `timeout` if the job has not ended within a
@@ -258,16 +259,6 @@ interface TestNode extends AsyncDisposable {
     /** Stops the node, which deletes its files. Throws if the node has failed. Idempotent. Disposing does the same. */
     stop(): Promise<void>;
 }
-/** The result of `startNode`: a test node that can also fire an alarm by its name. */
-interface StartedNode extends TestNode {
-    /**
-     * Like `ringAlarm`, for the alarm with this name. It fires no other alarm, even if one is earlier.
-     *
-     * @example
-     * await node.ringNamedAlarm("subscriptions/ann", "renew");
-     */
-    ringNamedAlarm(key: string, name: string): Promise<void>;
-}
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
  * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
@@ -277,7 +268,7 @@ interface StartedNode extends TestNode {
  * const node = await startNode();
  * afterAll(node.stop);
  */
-declare function startNode(options?: TestNodeOptions): Promise<StartedNode>;
+declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
 
 export { offlineActor, offlineKey, runQueuedCall, startNode };
-export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, SimulatedActor, SimulatedKey, StartedNode, TestNode, TestNodeOptions };
+export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };

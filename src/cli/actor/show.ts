@@ -1,5 +1,5 @@
 import { ALARM_COLUMNS, alarmCells, alarmJson } from "../alarms/alarm-output.ts";
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError } from "../../errors.ts";
 import type {
   AlarmStatus,
@@ -70,7 +70,7 @@ export default command({
 
 /** A failure is only a warning, so it does not hide the state and the alarms. */
 async function readFirstCalls(
-  client: FullClient,
+  client: HedgerowClient,
   key: string,
 ): Promise<Pick<ListQueuedCallsResponse, "calls" | "next"> & { readonly warning?: string }> {
   try {

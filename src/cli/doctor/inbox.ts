@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError } from "../../errors.ts";
 import type {
   CountQueuedCallsResponse,
@@ -38,7 +38,7 @@ export async function checkInbox(
   }
 }
 
-async function readFindings(client: FullClient, isHeld: boolean): Promise<Finding[]> {
+async function readFindings(client: HedgerowClient, isHeld: boolean): Promise<Finding[]> {
   const counts = await client.countQueuedCalls({ askProblems: true });
   const setup = (counts.setup?.problems ?? []).map(({ problem, fix, isWarning }) =>
     isWarning ? passed("inbox", `warning: ${problem}: ${fix}`) : failed("inbox", problem, fix),
@@ -47,7 +47,7 @@ async function readFindings(client: FullClient, isHeld: boolean): Promise<Findin
 }
 
 async function checkCalls(
-  client: FullClient,
+  client: HedgerowClient,
   { prefixes, unserved }: CountQueuedCallsResponse,
   isHeld: boolean,
 ): Promise<Finding[]> {
@@ -66,7 +66,7 @@ async function checkCalls(
 }
 
 async function readProblems(
-  client: FullClient,
+  client: HedgerowClient,
   counts: QueuedCallCounts,
   isHeld: boolean,
 ): Promise<Finding[]> {

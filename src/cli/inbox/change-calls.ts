@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { maybeChangedCallsError, mayHaveWritten } from "../../states/admin/unknown-outcomes.ts";
 import { ACTOR_OPERAND } from "../actor/operands.ts";
@@ -19,7 +19,7 @@ interface CallChange {
   /** What the key lacks if no call was changed, and the fix. */
   readonly missing: string;
   /** Resolves to the number of changed calls. */
-  send(client: FullClient): Promise<number>;
+  send(client: HedgerowClient): Promise<number>;
 }
 
 /** Makes the change and prints its result. Throws `not_found` if the call with the given id was not changed. */

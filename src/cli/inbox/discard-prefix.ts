@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { MAX_PAGE_CALLS } from "../../states/inbox/admin/listed-call.ts";
@@ -18,7 +18,7 @@ interface PrefixDiscard {
 /** Lists the calls, asks, and then deletes them by their ids. So a call that is queued after the question stays. */
 export async function discardPrefix(
   context: CliContext,
-  client: FullClient,
+  client: HedgerowClient,
   { prefix, method, yes, json }: PrefixDiscard,
 ): Promise<void> {
   const ids: string[] = [];

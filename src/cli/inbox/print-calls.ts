@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import type { QueuedCallStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { CliContext } from "../context.ts";
 import { printPages } from "../output.ts";
@@ -7,7 +7,7 @@ import { CALL_COLUMNS, callCells, callJson } from "./call-output.ts";
 type CallPages = AsyncIterable<QueuedCallStatus[]>;
 type Selection = { readonly key: string } | { readonly prefix: string; readonly troubled: boolean };
 
-export async function* readCalls(client: FullClient, selection: Selection): CallPages {
+export async function* readCalls(client: HedgerowClient, selection: Selection): CallPages {
   let after = "";
   do {
     const page = await client.listQueuedCalls({ ...selection, after });

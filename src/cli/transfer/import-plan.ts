@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { keyOfAlarmRow } from "../../keys/read/prefix-rules.ts";
 import { withReleasedAlarms } from "./held-alarms.ts";
@@ -14,7 +14,7 @@ export type RecordCounts = Record<"created" | "unchanged" | "kept", number>;
 
 /** The options of an import of pauses or queued calls. */
 export interface RecordImport {
-  readonly client: FullClient;
+  readonly client: HedgerowClient;
   readonly progress: ProgressLine;
   readonly dryRun: boolean;
   readonly replace: boolean;

@@ -1,4 +1,4 @@
-import type { FullClient } from "../../client/protocol-client.ts";
+import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { ListQueuedCallsResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf } from "../../rpc/timestamp.ts";
@@ -6,7 +6,7 @@ import type { ExportedCall } from "./export-records.ts";
 
 /** Yields the queued calls under a prefix that have not ended, each key's in their order. */
 export async function* readQueuedCalls(
-  client: FullClient,
+  client: HedgerowClient,
   prefix: string,
 ): AsyncGenerator<ExportedCall> {
   let after = "";
@@ -23,7 +23,7 @@ export async function* readQueuedCalls(
 }
 
 async function readPage(
-  client: FullClient,
+  client: HedgerowClient,
   prefix: string,
   after: string,
 ): Promise<Pick<ListQueuedCallsResponse, "calls" | "next">> {

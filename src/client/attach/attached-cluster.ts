@@ -1,6 +1,5 @@
 import type {
   AttachedClient,
-  AttachedNode,
   AttachedSharder,
   AttachHandlers,
 } from "../../api/attached-node.ts";
@@ -80,37 +79,37 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
     return this.attached.leader;
   }
 
-  readonly whileLeader: AttachedNode["whileLeader"] = (task) => {
+  readonly whileLeader: AttachedClient["whileLeader"] = (task) => {
     this.checkOpen();
     checkArguments("whileLeader", { task });
     return this.attached.whileLeader(this.parts.work.wrap(task));
   };
 
-  readonly whileOwner: AttachedNode["whileOwner"] = (key, task) => {
+  readonly whileOwner: AttachedClient["whileOwner"] = (key, task) => {
     this.checkOpen();
     checkArguments("whileOwner", { key, task });
     return this.attached.whileOwner(key, this.parts.work.wrap(task));
   };
 
-  readonly owned: AttachedNode["owned"] = (key) => {
+  readonly owned: AttachedClient["owned"] = (key) => {
     checkArguments("owned", { key });
     return this.attached.owned(key);
   };
 
-  readonly observeOwned: AttachedNode["observeOwned"] = (observer, options) => {
+  readonly observeOwned: AttachedClient["observeOwned"] = (observer, options) => {
     checkArguments("observeOwned", { observer }, options, OPTIONS_OF.observeOwned);
     return this.attached.observeOwned(observer, options);
   };
 
-  readonly members: AttachedNode["members"] = () => this.attached.members();
+  readonly members: AttachedClient["members"] = () => this.attached.members();
 
-  readonly observe: AttachedNode["observe"] = (observer, options) => {
+  readonly observe: AttachedClient["observe"] = (observer, options) => {
     this.checkOpen();
     checkArguments("observe", { observer }, options, OPTIONS_OF.observe);
     return this.attached.observe(observer, options);
   };
 
-  readonly ownerOf: AttachedNode["ownerOf"] = (key, options) =>
+  readonly ownerOf: AttachedClient["ownerOf"] = (key, options) =>
     this.call(async () => {
       checkArguments("ownerOf", { key }, options, OPTIONS_OF.call);
       const { owner } = await this.parts.client.owner({ key }, callOf(options));

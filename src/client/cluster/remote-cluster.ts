@@ -1,4 +1,3 @@
-import type { ActorEraser } from "../../api/actor-eraser.ts";
 import {
   checkArguments,
   checkOwnerCall,
@@ -39,7 +38,7 @@ type ClientState = "open" | "closing" | "closed";
  * The library's interface over the client API. It checks arguments as a node does, passes each call to one of its
  * `RemoteParts`, and closes these in order. Its methods are bound, and have their types from `Cluster`.
  */
-export class RemoteCluster implements ConnectedClient, ActorEraser {
+export class RemoteCluster implements ConnectedClient {
   /** Set by `AttachedCluster`, which builds it from `parts`. */
   protected readonly attached: AttachedPart | null = null;
   protected readonly parts: RemoteParts;
@@ -154,7 +153,7 @@ export class RemoteCluster implements ConnectedClient, ActorEraser {
   readonly listActors: Cluster["listActors"] = (declaration, options) =>
     listActors(this, this.parts.logger, declaration, options);
 
-  readonly eraseActor: ActorEraser["eraseActor"] = (key, options) =>
+  readonly eraseActor: ConnectedClient["eraseActor"] = (key, options) =>
     this.call(async () => {
       checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
       const request = { key, callers: this.attached?.callers };

@@ -9,7 +9,7 @@ import { ProgramWaits } from "../../portable/program-waits.ts";
 import { ProgramWork } from "../../portable/program-work.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
-import type { ProtocolClient } from "../api.ts";
+import type { HedgerowClient } from "../api.ts";
 import { claimRenewals } from "../claims/claim-renewals.ts";
 import { ClientClaims } from "../claims/client-claims.ts";
 import { clientOf } from "../client.ts";
@@ -74,7 +74,7 @@ export interface RemoteParts {
   /** The client's own connections; null if it uses `fetch`. */
   readonly http: OpenHttp | null;
   readonly calls: Calls;
-  readonly client: ProtocolClient;
+  readonly client: HedgerowClient;
   readonly waits: ProgramWaits;
   readonly work: ProgramWork;
   readonly keys: ClientKeys;

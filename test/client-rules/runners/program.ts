@@ -1,5 +1,5 @@
 // The TypeScript runner's words for a program that shuts down: see "Scripts of work" in ../README.md.
-import type { ClusterClient } from "../../../src/api/cluster.ts";
+import type { ConnectedClient } from "../../../src/api/connected-client.ts";
 import { realTime } from "../../../src/runtime/real-time.ts";
 
 /** The state that all work of one case shares. */
@@ -7,9 +7,9 @@ export class Program {
   /** Each ends a schedule. */
   readonly scheduleEnds: (() => void)[] = [];
   readonly #flag = Promise.withResolvers<void>();
-  #second: ClusterClient | undefined;
+  #second: ConnectedClient | undefined;
 
-  constructor(private readonly connect: () => ClusterClient) {}
+  constructor(private readonly connect: () => ConnectedClient) {}
 
   async runWord([verb, argument]: string[]): Promise<void> {
     if (verb === "flag") this.#flag.resolve();

@@ -1,9 +1,8 @@
 // The runner of the TypeScript client. It simulates the clock and the connections, and makes the public calls.
 import { createInterface } from "node:readline";
 import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
-import type { ActorEraser } from "../../../src/api/actor-eraser.ts";
 import type { AttachedClient } from "../../../src/api/attached-node.ts";
-import type { ClusterClient } from "../../../src/api/cluster.ts";
+import type { ConnectedClient } from "../../../src/api/connected-client.ts";
 import type { SendContext } from "../../../src/api/handlers.ts";
 import type { Subscription } from "../../../src/api/topics.ts";
 import type { Mirror, MirrorOptions } from "../../../src/api/watches.ts";
@@ -73,14 +72,14 @@ class Session {
   };
   readonly #transfers = new Transfers({ notice: (text) => this.#notice(text), sleep });
   readonly #program = new Program(() => this.#connect());
-  #cluster: ClusterClient;
+  #cluster: ConnectedClient;
   #closeOnSignal = false;
 
   constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
     this.#cluster = this.#connect();
   }
 
-  #connect(closeOnSignal = false): ClusterClient {
+  #connect(closeOnSignal = false): ConnectedClient {
     return new RemoteCluster(
       { ...this.settings, closeOnSignal, logger: this.#logger },
       this.#platform,
@@ -111,7 +110,7 @@ class Session {
     const { script, expiryMs, start, pausesMs, takes, metadata, ...ofMembers } = last;
     const { onlySendTo, skipSelf, graceMs, jobTimeoutMs, isRefused, ...other } = ofMembers;
     refuseFields(other);
-    const cluster = this.#cluster as AttachedClient & ActorEraser;
+    const cluster = this.#cluster as AttachedClient;
     let end = () => {};
     const work = ({ signal }: { signal: AbortSignal }) =>
       runWork(script ?? "", {

@@ -1,7 +1,7 @@
 // Plays the table's cases on a real node, in real time.
 import { expect } from "bun:test";
 import { attach, HedgerowError, silentLogger } from "../../../src/client/index.ts";
-import type { StartedNode } from "../../../src/testing/index.ts";
+import type { TestNode } from "../../../src/testing/index.ts";
 import { until } from "../../kit/wait.ts";
 import type { Action, Attempt, Move } from "./case.ts";
 import { scriptedActor } from "./scripted-actor.ts";
@@ -9,7 +9,7 @@ import { scriptedActor } from "./scripted-actor.ts";
 /** The longest time that a case or a call may take on a busy machine. */
 const WAIT_MS = 60_000;
 
-export async function startReferee(node: StartedNode) {
+export async function startReferee(node: TestNode) {
   const attemptsByKey = new Map<string, Attempt[]>();
   const Scripted = scriptedActor((key, attempt) => attemptsByKey.get(key)?.push(attempt));
   const options = { actors: [Scripted], timeoutMs: WAIT_MS, logger: silentLogger };

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type StartedNode, startNode } from "../../../src/testing/index.ts";
+import { type TestNode, startNode } from "../../../src/testing/index.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { installPythonClient } from "../../kit/python.ts";
 import { buildGoProgram } from "../go-kit.ts";
@@ -47,7 +47,7 @@ describe.each([
   ["on a node", false],
   ["in a worker", true],
 ])("%s", (_, workers) => {
-  let node: StartedNode;
+  let node: TestNode;
   let referee: Awaited<ReturnType<typeof startReferee>>;
   beforeAll(async () => {
     node = await startNodeFromSource(workers);
@@ -66,7 +66,7 @@ describe.each([
   });
 });
 
-async function startNodeFromSource(workers: boolean): Promise<StartedNode> {
+async function startNodeFromSource(workers: boolean): Promise<TestNode> {
   const folder = await testFolder();
   const command = join(folder, "hedgerow");
   await writeFile(command, `#!/bin/sh\nexec ${PROGRAM.map(Bun.$.escape).join(" ")} "$@"\n`, {

@@ -1,4 +1,4 @@
-import type { ClusterClient, connect } from "../../../src/client/index.ts";
+import type { ConnectedClient, connect } from "../../../src/client/index.ts";
 import { aborted } from "./assertions.ts";
 
 const CASE_MS = 100_000;
@@ -19,7 +19,7 @@ export async function runCase(
   connectTo: typeof connect,
   check: (tools: CaseTools) => Promise<void>,
 ) {
-  const clients: ClusterClient[] = [];
+  const clients: ConnectedClient[] = [];
   const opening: typeof connect = (addresses, options) => {
     const client = connectTo(addresses, { logger, ...options });
     clients.push(client);

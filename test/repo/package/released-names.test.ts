@@ -1,17 +1,11 @@
-// Names of older releases, which users have in their programs, commands and alerts.
+// Names of the last release, which users have in their programs, commands and alerts.
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { sourcesOf } from "../house/sources.ts";
-import { RELEASES, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
+import { LAST_RELEASE as release } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-/** Files that have another path today than in some releases. */
-const MOVED: Readonly<Record<string, string>> = {
-  "docs/METRICS.md": "docs/reference/metrics.md",
-  "src/node/options.ts": "src/node/options/options.ts",
-  "test/cli/__snapshots__/program.test.ts.snap": "test/unit/cli/__snapshots__/program.test.ts.snap",
-};
 
 /** What no node or client of the last release needs beside this version. */
 const REMOVED_FROM_PROTO =
@@ -31,7 +25,7 @@ const flagsOf = (text: string) =>
     Array.from(help.matchAll(/--[\w-]+|HEDGEROW_\w+/g), ([name]) => `${command} ${name}`),
   ).flat();
 
-/** Each metric with its labels, from the page of metrics. In the first release the labels have their own column. */
+/** Each metric with its labels, from the page of metrics. */
 const metricsOf = (text: string) => {
   const [, table = ""] = /<!-- metrics -->(.*?)<!--/s.exec(text) ?? [];
   return table.split("\n").flatMap((row) => {
@@ -42,18 +36,17 @@ const metricsOf = (text: string) => {
   });
 };
 
-describe.each(RELEASES)("$name", (release) => {
+describe("the node", () => {
   test.each([
     ["exports of the library", "src/index.ts", exportsOf, 60],
-    ["options of the library", "src/node/options.ts", optionsOf, 30],
-    ["flags and variables", "test/cli/__snapshots__/program.test.ts.snap", flagsOf, 200],
+    ["options of the library", "src/node/options/options.ts", optionsOf, 30],
+    ["flags and variables", "test/unit/cli/__snapshots__/program.test.ts.snap", flagsOf, 200],
     ["HTTP endpoints", "src/http/demo.ts", (text: string) => text.match(/"\/\w+"/g) ?? [], 6],
-    ["metrics and labels", "docs/METRICS.md", metricsOf, 60],
+    ["metrics and labels", "docs/reference/metrics.md", metricsOf, 60],
   ] as const)("all %s still exist", async (_, path, namesOf, least) => {
-    const moved = MOVED[path] ?? path;
-    const released = namesOf(release.text(release.files(moved).includes(moved) ? moved : path));
+    const released = namesOf(release.text(path));
     expect(released.length).toBeGreaterThan(least);
-    const today = new Set<string>(namesOf(await Bun.file(join(ROOT, moved)).text()));
+    const today = new Set<string>(namesOf(await Bun.file(join(ROOT, path)).text()));
     expect(released.filter((name) => !today.has(name))).toEqual([]);
   });
 
@@ -93,7 +86,7 @@ const goNamesOf = (text: string) =>
     ([, receiver = "", name]) => `${receiver}.${name}`,
   );
 
-describe.each(RELEASES_WITH_CLIENTS)("$name", (release) => {
+describe("the clients", () => {
   test.each([
     [
       "Python",

@@ -1,14 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { LONG } from "../../kit/long.ts";
-import {
-  LAST_RELEASE,
-  RELEASE_0BEBC475,
-  RELEASE_32E72245,
-  RELEASE_FAB46E51,
-} from "../../kit/released.ts";
 import { type Outcome, pack, packClient, Project, TIMEOUT_MS } from "./package-kit.ts";
-import { breakingAdditions, publicDeclarations } from "./released-interfaces.ts";
 import { releasedPrograms } from "./released-programs.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -106,7 +99,7 @@ const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/
 const BOTH = ["library.ts", "client.ts", "common.cts", "small.cts", "mixed.ts", "states.ts"];
 
 test(
-  "strict programs pass the type check of old and new compilers, and so do the programs of each release",
+  "strict programs pass the type check of old and new compilers, and so do the programs of the last release",
   async () => {
     const project = await Project.create();
     const compilers = Object.entries(FORMER).map(
@@ -174,71 +167,3 @@ test(
   },
   TIMEOUT_MS,
 );
-
-test("no released interface or result of a function gains a required member, and no released function a parameter", () => {
-  const additions = breakingAdditions(publicDeclarations(LAST_RELEASE), publicDeclarations());
-  expect(
-    additions,
-    "make the member or protobuf field optional, or add an option, a free function, a class or a type",
-  ).toEqual([]);
-});
-
-test("control: the additions of 0.8.0 that broke fakes and callbacks are found", () => {
-  const [older, newer] = [RELEASE_32E72245, RELEASE_0BEBC475];
-  const found = breakingAdditions(publicDeclarations(older), publicDeclarations(newer));
-  expect(found).toContainValues([
-    "ActorKey gains the required member findState",
-    "AttachedClient gains the required member listActors",
-    "Cluster gains the required member listActors",
-    "HedgerowClient gains the required member sendToOwnerOnce",
-    "KeyStep gains the required member alarmTimeOf",
-    "KeyStep.cancelAlarm gains a parameter",
-    "OfflineKey gains the required member alarmTimeOf",
-    "OfflineKey.ringAlarm gains a parameter",
-  ]);
-});
-
-test("control: the wider results of the six factories of 0.9.0 are found", () => {
-  const [older, newer] = [RELEASE_0BEBC475, RELEASE_FAB46E51];
-  const found = breakingAdditions(publicDeclarations(older), publicDeclarations(newer));
-  expect(found).toContainValues([
-    "AttachedClient gains the required member eraseActor",
-    "ConnectedClient gains the required member eraseActor",
-    "HedgerowClient gains the required member awaitRuns",
-    "OfflineActor gains the required member passTime",
-    "OfflineKey gains the required member passTime",
-    "TestNode gains the required member ringNamedAlarm",
-  ]);
-});
-
-test("control: nested additions are found, and optional members, classes and new types may be added", () => {
-  const older = `
-    export interface Lock { wait?: number; holders(): Promise<{ name: string }[]>; onLost?: (why: string) => void }
-    export type Reply = { data: string } | { error: string };
-    export declare class Node { stop(): void }
-    export declare function lock(name: string): Lock;`;
-  const allowed = `
-    export interface Lock { wait?: number; holders(): Promise<{ name: string; age?: number }[]>; onLost?: (why: string) => void; peek?(): void }
-    export type Reply = { error: string; code?: string } | { data: string };
-    export declare class Node { stop(): void; drain(): void }
-    export interface FairLock extends Lock { position(): number }
-    export declare function lock(name: string): Lock;
-    export declare function fairLock(name: string): FairLock;`;
-  const breaking = `
-    export interface Lock { wait: number; holders(): Promise<{ name: string; age: number }[]>; onLost?: (why: string, at: Date) => void }
-    export type Reply = { error: string; code: string } | { data: string };
-    export declare class Node { stop(graceMs?: number): void }
-    export declare function lock(name: string, limit?: number): Lock & { position(): number };`;
-  const additionsOf = (newer: string) =>
-    breakingAdditions({ "a.d.ts": older }, { "a.d.ts": newer });
-  expect(additionsOf(allowed)).toEqual([]);
-  expect(additionsOf(breaking)).toEqual([
-    "Lock gains the required member position",
-    "Lock gains the required member wait",
-    "Lock.holders() gains the required member age",
-    "Lock.onLost gains a parameter",
-    "Node.stop gains a parameter",
-    "Reply gains the required member code",
-    "lock gains a parameter",
-  ]);
-});

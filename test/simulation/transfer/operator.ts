@@ -2,7 +2,7 @@ import { spyOn } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { durationMs } from "@bufbuild/protobuf/wkt";
 import * as clients from "../../../src/cli/client.ts";
-import type { FullClient } from "../../../src/client/protocol-client.ts";
+import type { HedgerowClient } from "../../../src/client/api.ts";
 import type { AnyCommandSpec } from "../../../src/cli/command.ts";
 import exportCommand from "../../../src/cli/transfer/export.ts";
 import importCommand from "../../../src/cli/transfer/import.ts";
@@ -83,7 +83,7 @@ export class Operator {
   }
 
   /** The calls of both commands. Unlike the real client it retries nothing, so each fault interrupts the command. */
-  #clientOf({ core, machine }: SimulatedNode): FullClient {
+  #clientOf({ core, machine }: SimulatedNode): HedgerowClient {
     const { scheduler, databaseMachine } = this.story.cluster;
     const call = <T>(work: (log: Log) => Promise<T>, maxDelayMs = 2) =>
       new Promise<T>((resolve, reject) => {
@@ -131,7 +131,7 @@ export class Operator {
         }
       },
     };
-    return client as unknown as FullClient;
+    return client as unknown as HedgerowClient;
   }
 }
 

@@ -21,12 +21,12 @@ declare const node: import("hedgerow").Hedgerow;
 declare const cluster: import("hedgerow").Cluster;
 declare const connect: typeof import("hedgerow-client").connect;
 declare const attach: typeof import("hedgerow-client").attach;
-declare const attached: import("hedgerow-client").AttachedNode;
+declare const attached: import("hedgerow-client").AttachedClient;
 declare const store: import("hedgerow").SpillStore;
 declare const connected: import("hedgerow-client").ConnectedClient;
 declare const clientStore: import("hedgerow-client").ClientSpillStore;
 declare const sharder: import("hedgerow").Sharder;
-declare const client: import("hedgerow-client").ProtocolClient;
+declare const client: import("hedgerow-client").HedgerowClient;
 declare const createClient: typeof import("hedgerow-client").createClient;
 declare const { Hedgerow, HedgerowError, jsonOf, memoryNetwork, shardKey, textOf }: typeof import("hedgerow");
 declare const { actor, Integer, keyState, method, queuedCall, queueFunctionName }: typeof import("hedgerow");
@@ -119,7 +119,7 @@ test("each function and method of the package has an example that passes the typ
     "HeldLock.release",
     "SpillWriter.append",
     "createClient",
-    "ClusterClient.close",
+    "ConnectedClient.close",
     "HedgerowClient.spillWrite",
   ]);
   expect(problemsOf(callables)).toEqual([]);

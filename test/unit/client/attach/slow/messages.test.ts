@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type AttachedNode, silentLogger } from "../../../../../src/client/node.ts";
+import { type AttachedClient, silentLogger } from "../../../../../src/client/node.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
@@ -8,7 +8,7 @@ import { attachTo, serveAlone, textOf } from "./attach-kit.ts";
 
 test("each handler gets its messages, and can use the node", async () => {
   const { url, peer } = await serveAlone();
-  const node: AttachedNode = await attachTo(url, {
+  const node: AttachedClient = await attachTo(url, {
     onSend: (data, { from }) => `${node.isLeader} ${textOf(data)} from ${from}`,
     onBroadcast: (data) => data,
     async onKey(data, owned) {
@@ -97,7 +97,7 @@ test("the sender's cancellation and timeout abort the handler's signal", async (
 });
 
 test("a handler that awaits a message to its own key learns of the cycle", async () => {
-  const node: AttachedNode = await attachTo((await serveAlone()).url, {
+  const node: AttachedClient = await attachTo((await serveAlone()).url, {
     onKey: (data, { key }) =>
       data.length === 0
         ? "inner"
@@ -108,7 +108,7 @@ test("a handler that awaits a message to its own key learns of the cycle", async
 
 test("a handler that runs while its process closes still replies", async () => {
   const { url } = await serveAlone();
-  const node: AttachedNode = await attachTo(url, {
+  const node: AttachedClient = await attachTo(url, {
     async onKey(_, owned) {
       void node.close();
       await until(() => owned.signal.aborted);

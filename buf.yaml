@@ -7,4 +7,4 @@ lint:
     # Public protocols, whose names are fixed.
     - proto/grpc
 breaking:
-  use: [PACKAGE]
+  use: [WIRE_JSON]

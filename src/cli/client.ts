@@ -1,10 +1,6 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { CallOptions, Interceptor } from "@connectrpc/connect";
-import {
-  clientOf,
-  createClient,
-  type HedgerowClient,
-} from "../client/client.ts";
+import { clientOf, createClient, type HedgerowClient } from "../client/client.ts";
 import { protocolClientOf } from "../client/protocol-client.ts";
 import { FetchFailure, isBareTimeout } from "../client/transport/connection.ts";
 import { checkClientOptions, type ClientOptions } from "../client/client-options.ts";

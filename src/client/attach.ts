@@ -25,9 +25,6 @@ import { WEB_PLATFORM } from "./connect.ts";
  *   },
  * });
  */
-export function attach(
-  address: string,
-  options?: AttachOptions,
-): Promise<AttachedClient> {
+export function attach(address: string, options?: AttachOptions): Promise<AttachedClient> {
   return AttachedCluster.open(address, options, WEB_PLATFORM);
 }

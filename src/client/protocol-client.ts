@@ -7,6 +7,8 @@ import type { HedgerowClient } from "./api.ts";
 export type ProtocolCall = (request: any, options: CallOptions) => any;
 
 /** A client with the function that `callOf` returns for each method of the client API. null leaves the method out. */
-export function protocolClientOf(callOf: (method: DescMethod) => ProtocolCall | null): HedgerowClient {
+export function protocolClientOf(
+  callOf: (method: DescMethod) => ProtocolCall | null,
+): HedgerowClient {
   return Object.assign({}, ...CLIENT_SERVICES.map((service) => makeAnyClient(service, callOf)));
 }

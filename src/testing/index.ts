@@ -5,9 +5,5 @@ export {
   offlineActor,
   runQueuedCall,
 } from "./offline-actor.ts";
-export {
-  type OfflineKey,
-  type OfflineKeyOptions,
-  offlineKey,
-} from "./offline-key.ts";
+export { type OfflineKey, type OfflineKeyOptions, offlineKey } from "./offline-key.ts";
 export { startNode, type TestNode, type TestNodeOptions } from "./start-node.ts";

@@ -1,8 +1,4 @@
-import type {
-  AttachedClient,
-  AttachedSharder,
-  AttachHandlers,
-} from "../../api/attached-node.ts";
+import type { AttachedClient, AttachedSharder, AttachHandlers } from "../../api/attached-node.ts";
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";

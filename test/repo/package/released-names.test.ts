@@ -62,7 +62,15 @@ describe("the node", () => {
     expect(released.filter((name) => !today.has(name))).toEqual([]);
   });
 
-  test("all protobuf methods, messages and fields still exist, with the same numbers and types", async () => {
+  test("the client API still has all methods, except the streams that let holders overlap", async () => {
+    const path = "proto/hedgerow/v1/hedgerow.proto";
+    const methodsOf = (text: string): string[] => text.match(/(?<=^ +rpc )\w+/gm) ?? [];
+    const today = methodsOf(await Bun.file(join(ROOT, path)).text());
+    const removed = methodsOf(release.text(path)).filter((name) => !today.includes(name));
+    expect(removed).toEqual(["HoldLock", "HoldSemaphore", "KeepHold"]);
+  });
+
+  test("each protobuf field keeps its number, name and type, or is reserved", async () => {
     const folder = await temporaryFolder();
     await release.extract(folder);
     const breaking = [join(ROOT, "node_modules/.bin/buf"), "breaking"];

@@ -19,9 +19,10 @@ async function runExample(project: Project, library: string): Promise<string[]> 
   const folder = `program-${Bun.randomUUIDv7()}`;
   await mkdir(join(project.folder, folder, "node_modules"), { recursive: true });
   await symlink(library, join(project.folder, folder, "node_modules/hedgerow"));
-  const program = TOUR
-    .replace(/lease: "\w+",/, "")
-    .replace(STORE, `${STORE} lease: "${LEASE}", address: "127.0.0.1:${freePort()}",`);
+  const program = TOUR.replace(/lease: "\w+",/, "").replace(
+    STORE,
+    `${STORE} lease: "${LEASE}", address: "127.0.0.1:${freePort()}",`,
+  );
   await project.write(`${folder}/program.ts`, program);
   const output = await project.run(process.execPath, `${folder}/program.ts`);
   return output
@@ -36,24 +37,24 @@ test.each([
   ["the released library works beside today's node, on its data", "today's"],
 ])(
   "%s",
-      async (_name, version) => {
-        const project = await Project.create();
-        const released = await LAST_RELEASE.extract(join(project.folder, "released"));
-        const today = join(ROOT, "src/main.ts");
-        const [program, other] = version === "released" ? [released, today] : [today, released];
-        const [place] = freePlaces(1) as [FreePlace];
-        const within = { ...place, within: [process.execPath] };
-        const node = new Node(project.folder, within, ["--lease", LEASE], program, {});
-        atEnd(async () => {
-          node.signal("SIGKILL");
-          await node.exited();
-        });
-        node.start();
-        await until("it leads", async () => (await node.status())?.isLeader === true);
-        const libraryOf = (path: string) => dirname(dirname(path));
-        const expected = await runExample(project, libraryOf(program));
-        expect(expected).toContain("one of three permits: exports");
-        expect(await runExample(project, libraryOf(other))).toEqual(expected);
-      },
-      TIMEOUT_MS,
+  async (_name, version) => {
+    const project = await Project.create();
+    const released = await LAST_RELEASE.extract(join(project.folder, "released"));
+    const today = join(ROOT, "src/main.ts");
+    const [program, other] = version === "released" ? [released, today] : [today, released];
+    const [place] = freePlaces(1) as [FreePlace];
+    const within = { ...place, within: [process.execPath] };
+    const node = new Node(project.folder, within, ["--lease", LEASE], program, {});
+    atEnd(async () => {
+      node.signal("SIGKILL");
+      await node.exited();
+    });
+    node.start();
+    await until("it leads", async () => (await node.status())?.isLeader === true);
+    const libraryOf = (path: string) => dirname(dirname(path));
+    const expected = await runExample(project, libraryOf(program));
+    expect(expected).toContain("one of three permits: exports");
+    expect(await runExample(project, libraryOf(other))).toEqual(expected);
+  },
+  TIMEOUT_MS,
 );

@@ -1,11 +1,9 @@
 // The state prefixes of others in the errors that a token with a scope gets.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { create } from "@bufbuild/protobuf";
 import { ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { ErrorDetailSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { BatchErrorSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { visibleError } from "../../../../src/http/access/scoped-methods.ts";
 import { deliverWithRetry } from "../../../../src/owners/calls-with-id.ts";
 import { errorDetailOf, fromBatchError, toBatchError } from "../../../../src/rpc/errors.ts";
@@ -59,13 +57,10 @@ test("a listed part is hidden whatever its words, also after another node or err
 });
 
 test.each([' (the cluster has "other/", "shop/")', ', only for "other/" and 2 more'])(
-  "%p is hidden in the text of an older owner, and in a handler's failure that quotes it",
+  "%p is hidden in a handler's failure that quotes it",
   (part) => {
-    const message = `none${part}: add one`;
-    const older = fromBatchError(create(BatchErrorSchema, { code: "no_handler", message }));
-    for (const each of [older, new HedgerowError("handler_failed", message)]) {
-      expect(shownToScope(each)).toContain("none: add one");
-      expect(shownToScope(each)).not.toContain("other/");
-    }
+    const shown = shownToScope(new HedgerowError("handler_failed", `none${part}: add one`));
+    expect(shown).toContain("none: add one");
+    expect(shown).not.toContain("other/");
   },
 );

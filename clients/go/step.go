@@ -137,8 +137,7 @@ func (s *Step) fail(format string, args ...any) {
 	s.misuse = cmp.Or(s.misuse, usageError(format, args...))
 }
 
-// startOf returns the step's time by the node's clock, or by the local one if the node is older than 0.7.0 and sends
-// none.
+// startOf returns the step's time by the node's clock, or by the local one if the input has none.
 func startOf(input *pb.StepInput) time.Time {
 	if input.TimeMs == nil {
 		return time.Now().Truncate(time.Millisecond).UTC()

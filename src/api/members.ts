@@ -10,10 +10,7 @@ export interface MemberInfo {
   readonly state: PeerStateName;
   /** The member did not respond recently. It is removed unless it refutes the suspicion. */
   readonly suspect: boolean;
-  /**
-   * The member's release, such as 0.2.0, or `hedge`. Undefined while unknown, and for an older release that reports
-   * none.
-   */
+  /** The member's release, such as 0.11.0, or `hedge`. Undefined while unknown. */
   readonly release?: string | undefined;
   /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
   readonly passive?: true | undefined;

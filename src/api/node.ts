@@ -96,8 +96,7 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
   revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
   /**
    * Revokes a permit. Its owner's signal aborts at the next renewal. The permit counts against the limit until its
-   * lease has expired. A change of leader restarts that lease. Throws `not_found` if the owner holds none, and
-   * `not_supported` under a leader of an older release.
+   * lease has expired. A change of leader restarts that lease. Throws `not_found` if the owner holds none.
    *
    * @example
    * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
@@ -107,7 +106,7 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
   /**
    * Makes the cluster's leader step down, and resolves when another node leads. The previous leader first ends its
    * `whileLeader` tasks, and keeps its locks, permits and keys. Throws `not_enough_nodes` if no other member may lead,
-   * `conflict` if the leader has another `token`, and `not_supported` for a leader of an older release.
+   * and `conflict` if the leader has another `token`.
    *
    * @example
    * if (node.isLeader && node.members().length > 1) console.log((await node.stepDown()).leader);

@@ -5,6 +5,7 @@ import type { HandlerFailureSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_ERROR_CHARACTERS } from "../messaging/service-bounds.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { maskSecrets } from "../runtime/secrets.ts";
+import { truncate } from "../runtime/truncate.ts";
 
 /** Maximum characters of an error in a report, which the dashboard reads every 2 s. */
 const MAX_REPORTED_CHARACTERS = 300;
@@ -24,7 +25,7 @@ interface Failure {
 
 /** The text of a handler's error that its sender gets. */
 export function failureText(thrown: unknown): string {
-  return messageOf(thrown).slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
+  return truncate(messageOf(thrown), MAX_ERROR_CHARACTERS) || "the handler failed";
 }
 
 /** Counts the messages and streams whose handlers have failed in attached processes, and keeps the last error for the dashboard. */
@@ -45,7 +46,7 @@ export class HandlerFailures {
     const { failure, at } = this.#last;
     return {
       ...failure,
-      error: maskSecrets(failure.error).slice(0, MAX_REPORTED_CHARACTERS).toWellFormed(),
+      error: truncate(maskSecrets(failure.error), MAX_REPORTED_CHARACTERS),
       age: durationFromMs(Math.round(this.clock.now() - at)),
       count: BigInt(this.counts[failure.kind]),
     };

@@ -3,6 +3,7 @@
 
 import { usageError } from "../errors.ts";
 import { AsyncContext, isAwaitedBy } from "../runtime/async-context.ts";
+import { truncate } from "../runtime/truncate.ts";
 
 /** The header in which a service gets the callers of a message, and passes them on to `SendToOwner`. */
 export const CALLERS_HEADER = "hedgerow-callers";
@@ -151,5 +152,5 @@ function callersText(callers: readonly Omit<Caller, "awaits">[]): string {
 
 function shortKey(key: string): string {
   if (key.length <= MAX_KEY_CHARACTERS) return key;
-  return `${key.slice(0, MAX_KEY_CHARACTERS).toWellFormed()}...`;
+  return `${truncate(key, MAX_KEY_CHARACTERS)}...`;
 }

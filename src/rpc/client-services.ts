@@ -26,7 +26,7 @@ export const CLIENT_METHODS = {
   ...InboxService.method,
 };
 
-/** A call that only BatchClaims carries. So it passes each proxy that passes batches, and an older node declines it plainly. */
+/** A call that only BatchClaims carries. So it passes each proxy that passes batches. */
 export const RENEW_CLAIMS = {
   name: "RenewClaims",
   input: RenewClaimsRequestSchema,

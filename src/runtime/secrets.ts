@@ -1,6 +1,8 @@
 // Finds secrets in the errors of users' code by their form. `PasswordMask` instead hides passwords that are known.
 // No pattern here may scan a stretch of text twice, since an error can have megabytes.
 
+import { truncate } from "./truncate.ts";
+
 const MASK = "...";
 /** Maximum characters of a stored error. */
 const MAX_STORED_LENGTH = 500;
@@ -33,7 +35,7 @@ const MYSQL_PASSWORD = /(?<=(?:^|[\s"'=])[\w.-]{1,32}:)\S{1,128}(?=@(?:tcp|unix)
 /** Returns the text of an error as it may be stored: without secrets, and with at most 500 characters. */
 export function storedError(text: string): string {
   const masked = maskSecrets(text.slice(0, MAX_SEARCHED_LENGTH));
-  return masked.slice(0, MAX_STORED_LENGTH).toWellFormed();
+  return truncate(masked, MAX_STORED_LENGTH);
 }
 
 /** Replaces the passwords in URLs, and the values after `password=`, `token=` and the like, with `...`. */

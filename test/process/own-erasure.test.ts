@@ -6,7 +6,6 @@ import { attach } from "../../src/client/node.ts";
 import { actor, Integer, method, silentLogger } from "../../src/index.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
-import { RELEASE_FAB46E51 } from "../kit/released.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
 import { failureOf } from "../kit/wait.ts";
 
@@ -18,7 +17,7 @@ const SELF_WAIT = {
   message: expect.stringMatching(/"users\/1" waits for the handler .*delete\(\).*another actor/),
 };
 
-async function startUsers(kind: "library" | "attached", program?: readonly string[]) {
+async function startUsers(kind: "library" | "attached") {
   const erasure = Promise.withResolvers<unknown>();
   const erase: ActorEraser["eraseActor"] = async (key, options) =>
     await node.eraseActor(key, options);
@@ -52,7 +51,7 @@ async function startUsers(kind: "library" | "attached", program?: readonly strin
   const folder = await temporaryFolder();
   const options = { actors: [User], logger: silentLogger };
   const startAttached = async () => {
-    const { url } = await serve(folder, ["--state-prefix", "users/", "--lease", "60s"], program);
+    const { url } = await serve(folder, ["--state-prefix", "users/", "--lease", "60s"]);
     const client = await attach(url, { ...options, timeoutMs: 60_000 });
     atEnd(() => client.close());
     return client;
@@ -79,15 +78,10 @@ test("an erasure that a handler awaits through another actor fails in the same w
   expect(await failureOf(user.askToErase("2"))).toMatchObject({ message: SELF_WAIT.message });
 });
 
-test.each([
-  ["library", "today's"],
-  ["attached", "today's"],
-  ["attached", "an older"],
-] as const)(
-  "%s, at %s node: an erasure that is not awaited follows the step",
-  async (kind, age) => {
-    const program = age === "an older" ? [await RELEASE_FAB46E51.binary()] : undefined;
-    const { user, node, erasure } = await startUsers(kind, program);
+test.each(["library", "attached"] as const)(
+  "%s: an erasure that is not awaited follows the step",
+  async (kind) => {
+    const { user, node, erasure } = await startUsers(kind);
     await user.eraseAfterwards();
     expect(await erasure).toMatchObject({ hadState: true });
     expect(await node.getEntry("users/1")).toBeUndefined();

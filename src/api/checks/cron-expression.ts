@@ -87,7 +87,7 @@ export function parseCron(given: string): CronExpression {
   return new CronParser(cron).parse();
 }
 
-/** Whether a stored form has `@every` or `L`. Neither `Bun.cron.parse` nor a release before 0.6.0 reads these. */
+/** Whether a stored form has `@every` or `L`. `Bun.cron.parse` reads neither. */
 export function isExtendedCron(text: string): boolean {
   const [first, , days = ""] = text.split(" ");
   return first === "@every" || days.split(",").includes(LAST_DAY);

@@ -1,6 +1,7 @@
 import type { QueuedCallCounts, QueuedCallStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { table } from "../output.ts";
 import { timeCell, timeJson } from "../schedules/run-output.ts";
+import { truncate } from "../../runtime/truncate.ts";
 
 /** Characters of a message that a table shows. `--json` prints all. */
 const SHOWN_CHARACTERS = 50;
@@ -16,7 +17,7 @@ export const CALL_COLUMNS = {
 
 export function callCells(call: QueuedCallStatus): Record<keyof typeof CALL_COLUMNS, string> {
   const { id, phase, queued, attempts, message, error } = call;
-  const start = message.slice(0, SHOWN_CHARACTERS).toWellFormed();
+  const start = truncate(message, SHOWN_CHARACTERS);
   return {
     id,
     phase,

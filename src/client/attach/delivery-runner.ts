@@ -26,6 +26,7 @@ import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { truncate } from "../../runtime/truncate.ts";
 import type { ClientGrant } from "./client-grant.ts";
 import type { HandlerResult } from "./result-sender.ts";
 
@@ -275,6 +276,6 @@ function rejectionResult({ message, code, text }: Rejected): HandlerResult {
 }
 
 function failureResult(thrown: unknown): HandlerResult {
-  const value = messageOf(thrown).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed();
+  const value = truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS);
   return { result: { case: "failure", value } };
 }

@@ -5,6 +5,7 @@ import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedger
 import type { RunResult } from "../../portable/call-job.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
+import { truncate } from "../../runtime/truncate.ts";
 import type { HedgerowClient } from "../api.ts";
 import { CancelableWait } from "../claims/cancelable-wait.ts";
 import { ClientClaim, type Grant } from "../lease/client-claim.ts";
@@ -206,7 +207,7 @@ export class ScheduleLoop {
     if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`, end);
     const outcome = {
       outcome: end.outcome,
-      error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
+      error: truncate(end.error ?? "", 1_000),
     };
     const request = { name: rules.name, token, ownTimer: true, ...outcome };
     await this.#report(request, held).catch((error: unknown) =>

@@ -2,6 +2,7 @@ import { DUE_PREFIX } from "../../store/reserved-names.ts";
 import { type Fence, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../../store/ports.ts";
 import { type Mark, ttlOf } from "../marks.ts";
 import type { Change, Write } from "../write.ts";
+import { truncate } from "../../runtime/truncate.ts";
 
 // A due row is written for a key with a ttl, for an ephemeral key, and for a purge.
 //
@@ -40,7 +41,7 @@ export function duePrefix(kind: DueKind): string {
  */
 export function dueKey(kind: DueKind, key: string): string {
   if (key.length <= MAX_PLAIN_LENGTH) return duePrefix(kind) + key;
-  const beginning = key.slice(0, MAX_PLAIN_LENGTH).toWellFormed();
+  const beginning = truncate(key, MAX_PLAIN_LENGTH);
   return duePrefix(kind) + beginning + Bun.SHA256.hash(key, "base64url");
 }
 

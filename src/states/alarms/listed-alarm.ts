@@ -4,6 +4,7 @@ import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { AlarmPhase, type AlarmStatusSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_ERROR_CHARACTERS } from "../../messaging/service-bounds.ts";
 import { healthOf, LATE_ALARM_MS, type StoredAlarm } from "../stored-alarm.ts";
+import { truncate } from "../../runtime/truncate.ts";
 
 export type AlarmPhaseName = "pending" | "late" | "failed";
 
@@ -73,5 +74,5 @@ export function alarmToWire({
 
 /** Limits the length of a stored text, since any program may have written it. */
 function shortened(text: string): string {
-  return text.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
+  return truncate(text, MAX_ERROR_CHARACTERS);
 }

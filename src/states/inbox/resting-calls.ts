@@ -1,5 +1,6 @@
 import { INVALID_CALL, UNKNOWN_METHOD } from "../../portable/actor-arguments.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
+import { truncate } from "../../runtime/truncate.ts";
 import { CAUSE_CHARACTERS, type StoredCall } from "../../store/inbox-ports.ts";
 
 /** Maximum causes of a prefix that are told apart. All further ones of a kind count as one. */
@@ -22,7 +23,7 @@ const CAUSE_KEPT_MS = 900_000;
 export function causeOf({ key, restsFor }: Pick<StoredCall, "key" | "restsFor">): number {
   if (restsFor === null) return 0;
   // The database counts characters, and a string counts UTF-16 units. So cut both kinds of text in the same way.
-  const text = restsFor.slice(0, CAUSE_CHARACTERS).toWellFormed();
+  const text = truncate(restsFor, CAUSE_CHARACTERS);
   const hash = Bun.hash.crc32(text.replaceAll(JSON.stringify(key), ""));
   return ((hash & ~KIND_BITS) | kindOf(text)) >>> 0;
 }

@@ -182,7 +182,7 @@ class NotAcquiredError(HedgerowError):
 
 
 class OtherLimitError(HedgerowError):
-    """`other_limit`: the spill store, or a semaphore of the oldest release, has another limit."""
+    """`other_limit`: the spill store has another limit."""
 
 
 class NoSpaceError(HedgerowError):

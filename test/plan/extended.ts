@@ -398,7 +398,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     dependsOn: [
       TRANSPORTS,
       inSource("keys lock members messaging peers rpc schedules spill states store topics"),
-      "src/**/older-*.ts",
       "proto/**",
       "lib/**",
     ].flat(),

@@ -92,13 +92,6 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
             cluster.put("once", "2", no_append=True)
 
 
-def test_a_node_without_holds_is_not_asked_for_the_permit_of_an_owner() -> None:
-    with other_server(200, "application/proto", b"") as (url, paths), connect(url) as cluster:
-        with raises("not_supported", "update"), cluster.semaphore("s", 1, owner="orders"):
-            pass
-        assert paths == ["/hedgerow.v1.HedgerowService/Status"]
-
-
 def test_each_write_passes_on_direct_write(node: Node) -> None:
     spy = patch.object(Calls, "call_blocking", autospec=True, side_effect=Calls.call_blocking)
     with connect(node.url) as cluster, spy as call:

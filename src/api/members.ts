@@ -10,7 +10,7 @@ export interface MemberInfo {
   readonly state: PeerStateName;
   /** The member did not respond recently. It is removed unless it refutes the suspicion. */
   readonly suspect: boolean;
-  /** The member's release, such as 0.11.0, or `hedge`. Undefined while unknown. */
+  /** The member's release, such as 0.12.0, or `hedge`. Undefined while unknown. */
   readonly release?: string | undefined;
   /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
   readonly passive?: true | undefined;

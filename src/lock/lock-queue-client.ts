@@ -12,7 +12,7 @@ import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_LOCKS, type RequestFields } from "./lock-queue-server.ts";
 
-const { awaitLock, findLockQueues, leaveLock, lockReleased, locksReleased, reservePositions } =
+const { awaitLock, findLockQueues, leaveLock, locksReleased, reservePositions } =
   ClaimService.method;
 
 /** Milliseconds that a new waiter tries to enter the queue before it reads the lock without a position. */
@@ -177,9 +177,9 @@ export class LockQueueClient {
         return;
       }
     }
-    // Leaders of all releases serve these. Their retries hold back no later batch.
+    // The retries of single reports hold back no later batch.
     for (const { lock, deadline, resolve } of batch) {
-      void this.#report(lockReleased, lock, deadline - clock.now()).then(resolve);
+      void this.#report(locksReleased, { locks: [lock] }, deadline - clock.now()).then(resolve);
     }
   }
 

@@ -84,6 +84,7 @@ export class Locks {
     serve(reservePositions, async (request) => this.queues.serveReserve(request)),
     serve(leaveLock, async (request) => this.queues.serveLeave(request)),
     serve(findLockQueues, async (request) => this.queues.serveFind(request)),
+    // Only 0.11.0 sends this.
     serve(lockReleased, async (request) => this.#serveReleased([request])),
     serve(locksReleased, async ({ locks }) => this.#serveReleased(locks)),
     serve(lockNext, async (request) => this.#serveNext(request)),

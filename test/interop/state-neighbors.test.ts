@@ -60,16 +60,6 @@ POSTGRES.describe("an alarm's neighbors", () => {
     );
   }
 
-  test(
-    "a node of 0.6.0 takes back the alarms that get no thread, without a hot loop",
-    async () => {
-      const program = await RELEASE_DD91C41B.extract(await temporaryFolder());
-      const scene = await NeighborScene.start(commandOf("Python with threads"), { program });
-      expect(await hangingAlarms(scene), scene.trial.report).toEqual([]);
-    },
-    TIMEOUT_MS,
-  );
-
   test.each([
     ["Python with threads", /^no room for a message/m, hangingAlarms],
     ["Python with asyncio", /^lost keys/m, blockingAlarms],

@@ -11,6 +11,7 @@ import {
   timeUntil,
 } from "../kit/real-time.ts";
 import { Balancer } from "./balancer.ts";
+import { failureOf } from "./faults/failure.ts";
 import { HOLD, HoldCommand } from "./hold-command.ts";
 import { type Answer, callApi, Cluster, type Node } from "./processes.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
@@ -95,7 +96,7 @@ async function refusal(name: string, { method, request }: Claim) {
   const [node] = cluster.nodes as [Node];
   const hold = method === "AcquireSemaphore" && { hold: crypto.randomUUID() };
   const answer = await callApi(node.url, method, { ...request, ...hold, name, wait: "0s" });
-  return answer.ok ? null : answer.code;
+  return answer.ok ? null : failureOf(answer).code;
 }
 
 for (const [unit, kind] of [

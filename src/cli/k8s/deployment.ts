@@ -134,7 +134,7 @@ function nodeContainer(config: ManifestConfig, names: Names): string {
                   fieldPath: status.podIP
 ${NAMESPACE_VARIABLE}
 ${clusterVariables(config, names)}
-            # While the database is down, a new pod stays unready and is not restarted. Images before 0.7.0 ignore this.
+            # While the database is down, a new pod stays unready and is not restarted.
             - name: HEDGEROW_WAIT_FOR_STORE
               value: "true"
             - name: HEDGEROW_LOG_FORMAT

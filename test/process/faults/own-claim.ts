@@ -1,5 +1,6 @@
 // One claim of a client, judged by the client's own clock alone. Imports nothing of src.
 import type { Node } from "../processes.ts";
+import { failureOf } from "./failure.ts";
 import { StreamFailure } from "./server-stream.ts";
 
 /** Request for a claim. */
@@ -66,7 +67,7 @@ export async function holdOnce(
 ): Promise<void> {
   const hold = method === "AcquireSemaphore" && { hold: crypto.randomUUID() };
   const granted = await node.call<Grant>(method, { ...request, ...hold }, ACQUIRE_TIMEOUT_MS);
-  if (!granted.ok) throw new StreamFailure(granted.code, granted.message);
+  if (!granted.ok) throw new StreamFailure(failureOf(granted).code, granted.message);
   const { token = "", owner } = granted.value;
   const held = hold ? { ...hold, owner } : { token };
   const renewal = { method, request: { ...request, ...held, wait: "0s" } };

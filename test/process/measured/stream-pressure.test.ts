@@ -5,7 +5,7 @@ import { connect } from "../../../src/client/node.ts";
 import { messageOf } from "../../../src/errors.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { missingForMemoryLimits } from "../../kit/memory-limit.ts";
-import { RELEASE_32E72245 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import type { Node } from "../processes.ts";
 import { BulkDriver } from "../../interop/bulk-trial/bulk-driver.ts";
 import { PAIRS } from "../../interop/bulk-trial/drivers.ts";
@@ -96,11 +96,11 @@ describe.skipIf(missing !== null).each(Object.entries(LOADS))("%s", (_, load) =>
   );
 
   test(
-    "with clients of 0.7.0 all complete, and another client notices nothing",
+    "with clients of the last release all complete, and another client notices nothing",
     async () => {
       const folder = await temporaryFolder();
-      await RELEASE_32E72245.extract(folder, "clients/go");
-      const client = { name: RELEASE_32E72245.name, folder: join(folder, "clients/go") };
+      await LAST_RELEASE.extract(folder, "clients/go");
+      const client = { name: LAST_RELEASE.name, folder: join(folder, "clients/go") };
       const driver = await buildGoProgram(
         join(import.meta.dir, "../../interop/bulk-trial/driver.go"),
         client,

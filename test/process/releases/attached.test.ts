@@ -1,4 +1,4 @@
-// Attached processes and nodes of older releases, beside today's.
+// Attached processes and nodes of the last release, beside today's.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

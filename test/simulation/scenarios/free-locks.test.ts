@@ -10,7 +10,7 @@ import { HAND_OVER_MS, LOCK_LEASE_MS, lockOf, LockStory } from "./lock-kit.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-const { findLockQueues, locksReleased } = ClaimService.method;
+const { findLockQueues } = ClaimService.method;
 
 let story: LockStory;
 afterEach(() => expect(story.wrong).toEqual([]));
@@ -28,11 +28,9 @@ const alone = ({ core }: SimulatedNode, name?: string) =>
 const NEWCOMERS = { batched, alone, library: (node: SimulatedNode) => lockOf(node).acquire() };
 const NAMES = Array.from({ length: 50 }, (_, i) => `job-${i}`);
 
-/** Replaces the leader's methods for many locks. Without others it is a leader of an older release. */
+/** Replaces the leader's method that finds queues. Without another it lacks that method, as Go's hedge does. */
 function replaceRoutes({ address, machine, core }: SimulatedNode, ...others: PeerRoute[]): void {
-  const kept = core.routes.filter(
-    ({ method }) => method !== findLockQueues && method !== locksReleased,
-  );
+  const kept = core.routes.filter(({ method }) => method !== findLockQueues);
   story.cluster.network.listen(address, machine, [...kept, ...others], core.streamRoutes);
 }
 
@@ -92,7 +90,7 @@ describe.each(Object.entries(NEWCOMERS))("a newcomer (%s) during a hand-over", (
     expect(countOvertakes(() => {})).toBe(0);
   });
 
-  test("does not overtake the waiter under a leader of an older release", () => {
+  test("does not overtake the waiter under a leader that cannot find queues", () => {
     expect(countOvertakes((leader) => replaceRoutes(leader))).toBe(0);
   });
 
@@ -102,22 +100,18 @@ describe.each(Object.entries(NEWCOMERS))("a newcomer (%s) during a hand-over", (
   });
 });
 
-test.each(["current", "older"])(
-  "a leader of the %s release passes on 50 releases of one turn",
-  (release) => {
-    story = new LockStory();
-    const [leader, holder, other] = story.leaderFirst();
-    if (release === "older") replaceRoutes(leader);
-    const held = NAMES.map((name) => story.taken(holder, name));
-    const waiters = NAMES.map((name) => story.waiting(other, {}, name));
-    story.pass(100);
-    Object.assign(story.cluster.storeFaults, { minDelayMs: 1, maxDelayMs: 1 });
-    story.recordTrace();
-    for (const each of held) void each.release();
-    for (const waiter of waiters) story.untilHeld(waiter, 2 * HAND_OVER_MS);
-    if (release === "current") expect(story.count(/Locks?Released$/)).toBeLessThan(5);
-  },
-);
+test("a leader passes on 50 releases of one turn", () => {
+  story = new LockStory();
+  const [leader, holder, other] = story.leaderFirst();
+  const held = NAMES.map((name) => story.taken(holder, name));
+  const waiters = NAMES.map((name) => story.waiting(other, {}, name));
+  story.pass(100);
+  Object.assign(story.cluster.storeFaults, { minDelayMs: 1, maxDelayMs: 1 });
+  story.recordTrace();
+  for (const each of held) void each.release();
+  for (const waiter of waiters) story.untilHeld(waiter, 2 * HAND_OVER_MS);
+  expect(story.count(/LocksReleased$/)).toBeLessThan(5);
+});
 
 test("a caller that is canceled while it takes a free lock leaves the lock free", () => {
   for (let ms = 0; ms < 12; ms++) {

@@ -46,7 +46,7 @@ test("the first waiter takes the lock over without a release, and the second fol
   expect(Number(next.claim?.token)).toBeGreaterThan(Number(token));
   expect([story.count(/store release$/), story.count(/store acquire$/)]).toEqual([0, 1]);
   expect(release().value).toBe(false);
-  expect(story.count(/LockReleased$/)).toBe(1);
+  expect(story.count(/LocksReleased$/)).toBe(1);
   void next.claim?.release();
   story.untilHeld(last, 2 * HAND_OVER_MS);
 });

@@ -49,7 +49,7 @@ test("nodes with other settings, clocks and releases are named", async () => {
     expect.stringMatching(
       new RegExp(`^nodes' clocks: ${second} is (59|60)\\.\\d s ahead of ${first}: synchronize the`),
     ),
-    `settings: --keep-age is not set at ${first}, 1h at ${second}: give all nodes the same`,
+    `settings: --keep-age is not set at ${first}, ${third}, 1h at ${second}: give all nodes the same`,
   ]);
   expect(fine).toContain(`leader: ${first}, as all nodes say`);
   const release = `warning: \\S+ at ${first}, ${second}, \\S+ at ${third}: finish the update$`;

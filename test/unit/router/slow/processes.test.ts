@@ -14,7 +14,7 @@ import {
   type Version,
 } from "../endpoints.ts";
 
-// Routers in processes of `hedgerow serve`: with signals, and beside older releases.
+// Routers in processes of `hedgerow serve`: with signals, and beside the last release.
 
 const PROGRAM = join(import.meta.dir, "../../../../src/main.ts");
 const OK: Fields = [[":status", "200"]];

@@ -226,8 +226,12 @@ const SOURCE_RULES: readonly ChangeRule[] = [
   { paths: ["src/store/spanner/**"], tests: ["unit/**/emulator/*"] },
   // A change of a stored format.
   {
-    paths: ["src/store/*/{schema,ddl}.ts", "src/store/postgres/schema/**"],
-    tests: ["process/dumps/*", "process/releases/data"],
+    paths: [
+      "src/store/*/{schema,ddl}.ts",
+      "src/store/postgres/schema/**",
+      "src/node/find-migration.ts",
+    ],
+    tests: ["process/dumps/*", "process/releases/{data,migration}"],
   },
   { paths: ["src/rpc/**"], tests: [CLIENT_RULES, "interop/replaced-texts"] },
   { paths: ["src/{keys,states,cli/transfer}/**"], tests: ["simulation/slow/{erasure,moves}"] },

@@ -1,14 +1,8 @@
 import { HedgerowError } from "../errors.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import {
-  type FormatSetting,
-  MARKS_FORMAT,
-  NOT_MIGRATED,
-  readFormatSetting,
-} from "../store/format-setting.ts";
+import { type FormatSetting, MARKS_FORMAT, readFormatSetting } from "../store/format-setting.ts";
 import type { LogAbilities } from "../store/ports.ts";
-import { FormatUpgrade } from "./format-upgrade.ts";
 import type { StoredLogOptions } from "./options.ts";
 import { isPlainPut, type Write } from "./write.ts";
 
@@ -17,37 +11,40 @@ const REFRESH_EVERY_MS = 5_000;
 /** Maximum milliseconds that a node's status waits for the store. */
 const CURRENT_TIMEOUT_MS = 250;
 
-const NO_ABILITIES: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
+const HEDGE_FORMAT: FormatSetting = { format: 1, noGoReaders: false };
+const OWN_FORMAT: FormatSetting = { format: MARKS_FORMAT, noGoReaders: true };
+const HEDGE_FORMAT_PROBLEM =
+  "the log has format 1, since programs of Go's hedge may read it: if they tolerate empty values for deleted keys, run `hedgerow schema upgrade`";
 
 /**
- * Decides what this node may write into the log table. That depends on the store's abilities, and on the setting
- * `log-format`, which the `FormatUpgrade` or an operator raises. The node reads them only while something is missing:
- * when it finds a leader, when a call needs more, and at most every 5 s while it commits.
+ * Decides what this node may write into the log table. On Spanner, Go's hedge may read the table, so that depends on the
+ * setting `log-format`, which only an operator raises. Until it allows everything, the node reads it when it finds a
+ * leader, when a call needs more, and at most every 5 s while it commits. Other stores have format 2 once a node has started.
  */
 export class LogFormat {
-  readonly #upgrade: FormatUpgrade;
-  #abilities = NO_ABILITIES;
-  #setting: FormatSetting = { format: 1, noGoReaders: false };
+  #abilities: LogAbilities | null = null;
+  #setting: FormatSetting;
   #nextRefreshAt = Number.NEGATIVE_INFINITY;
-  /** Concurrent calls share one search. */
-  #obstacle: Promise<string | null> | null = null;
+  /** Concurrent calls share one read. */
+  #sharedRefresh: Promise<void> | null = null;
 
   constructor(private readonly options: StoredLogOptions) {
-    this.#upgrade = new FormatUpgrade(options, (setting) => this.#learn(setting));
-    options.directory.onChange(() => this.#onLeaderChange());
+    this.#setting = options.mayHaveGoReaders ? HEDGE_FORMAT : OWN_FORMAT;
+    options.directory.onChange(() => this.#refreshSoon());
   }
 
-  /** Number of rows of one key that a commit may have. Read before each commit, and never waits. */
+  /**
+   * Number of rows of one key that a commit may have. Read before each commit, and never waits. Go's `Get` returns the
+   * wrong one of several versions with the same timestamp.
+   */
   get versionsPerKey(): LogAbilities["versionsPerKey"] {
-    const { hasTableOrder, versionsPerKey } = this.#abilities;
-    const isWithheld = this.#needsGoOrder;
-    if (!hasTableOrder || isWithheld) this.#refreshSoon();
-    return isWithheld ? "one" : versionsPerKey;
+    this.#refreshSoon();
+    return this.#setting.noGoReaders ? (this.#abilities?.versionsPerKey ?? "one") : "one";
   }
 
   /** See LogAbilities. */
   get backgroundRowsPerCommit(): number {
-    return this.#abilities.backgroundRowsPerCommit ?? Infinity;
+    return this.#abilities?.backgroundRowsPerCommit ?? Infinity;
   }
 
   /** The format that this node writes. If the store does not respond in time, the last known one. */
@@ -61,51 +58,26 @@ export class LogFormat {
     return this.#allowsMarks || isPlainPut(write);
   }
 
-  /**
-   * Throws `not_supported` with the fix, unless the table may have marks and transactions. Upgrades the format if
-   * nothing prevents that. `what` names the call.
-   */
+  /** Throws `not_supported` with the fix, unless the table may have marks and transactions. `what` names the call. */
   async requireMarks(what: string, options: CallOptions): Promise<void> {
     if (this.#allowsMarks) return;
     const { runtime, putTimeoutMs, shutdown } = this.options;
     using operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     operation.check();
-    const search = () => this.#findObstacleShared(what);
-    // An earlier call's search may fail by an outage that is over.
-    const obstacle = await operation.race(this.#obstacle?.catch(search) ?? search());
-    if (obstacle !== null) throw new HedgerowError("not_supported", `${what}: ${obstacle}`);
-  }
-
-  /**
-   * Called when the store rejects a commit as beyond its abilities. That happens after the promotion of a PostgreSQL
-   * replica that lacks the migration. Returns whether this node had relied on the table's order.
-   */
-  forgetOrder(): boolean {
-    const { hasTableOrder } = this.#abilities;
-    this.#abilities = NO_ABILITIES;
-    return hasTableOrder;
-  }
-
-  memberJoined(address: string): void {
-    if (this.#setting.format >= MARKS_FORMAT) void this.#upgrade.warnIfOld(address);
+    const refresh = () => this.#refreshShared(what);
+    // An earlier call's read may fail by an outage that is over.
+    await operation.race(this.#sharedRefresh?.catch(refresh) ?? refresh());
+    if (!this.#allowsMarks)
+      throw new HedgerowError("not_supported", `${what}: ${HEDGE_FORMAT_PROBLEM}`);
   }
 
   get #allowsMarks(): boolean {
-    return this.#abilities.hasTableOrder && this.#setting.format >= MARKS_FORMAT;
+    return this.#setting.format >= MARKS_FORMAT;
   }
 
-  /** Go's `Get` returns the wrong one of several versions with the same timestamp. */
-  get #needsGoOrder(): boolean {
-    return this.options.mayHaveGoReaders && !this.#setting.noGoReaders;
-  }
-
-  #onLeaderChange(): void {
-    if (!this.#allowsMarks || this.#needsGoOrder) this.#refreshSoon();
-    this.#upgrade.onLeaderChange(() => this.#setting.format >= MARKS_FORMAT);
-  }
-
-  /** Starts a read of abilities and setting, unless one started recently. */
+  /** Starts a read of abilities and setting, unless both are final or a read started recently. */
   #refreshSoon(): void {
+    if (this.#abilities !== null && this.#setting.noGoReaders) return;
     const now = this.options.runtime.clock.now();
     if (now < this.#nextRefreshAt) return;
     this.#nextRefreshAt = now + REFRESH_EVERY_MS;
@@ -113,34 +85,24 @@ export class LogFormat {
     this.#refresh({ signal: this.options.shutdown }).catch(() => {});
   }
 
-  #findObstacleShared(what: string): Promise<string | null> {
-    this.#obstacle ??= this.#findObstacle(what).finally(() => {
-      this.#obstacle = null;
-    });
-    return this.#obstacle;
-  }
-
-  async #findObstacle(what: string): Promise<string | null> {
+  #refreshShared(what: string): Promise<void> {
     const { runtime, putTimeoutMs, shutdown } = this.options;
-    using operation = new Operation(runtime.clock, what, {}, putTimeoutMs, shutdown);
-    await this.#refresh({ signal: operation.signal });
-    if (!this.#abilities.hasTableOrder) return NOT_MIGRATED;
-    return this.#allowsMarks ? null : await this.#upgrade.attempt(operation.signal);
+    const refresh = async (): Promise<void> => {
+      using operation = new Operation(runtime.clock, what, {}, putTimeoutMs, shutdown);
+      await this.#refresh({ signal: operation.signal });
+    };
+    this.#sharedRefresh ??= refresh().finally(() => {
+      this.#sharedRefresh = null;
+    });
+    return this.#sharedRefresh;
   }
 
   async #refresh(options: CallOptions): Promise<void> {
     const { store, settings } = this.options;
-    const needsSetting = this.#setting.format < MARKS_FORMAT || this.#needsGoOrder;
-    const [abilities, setting] = await Promise.all([
-      store.abilities(options),
-      needsSetting ? readFormatSetting(settings, options) : this.#setting,
-    ]);
-    if (!this.#abilities.hasTableOrder) this.#abilities = abilities;
-    this.#learn(setting);
-  }
-
-  /** Responses may arrive out of order. */
-  #learn({ format, noGoReaders }: FormatSetting): void {
+    this.#abilities ??= await store.abilities(options);
+    if (this.#setting.noGoReaders) return;
+    const { format, noGoReaders } = await readFormatSetting(settings, options);
+    // Responses may arrive out of order.
     this.#setting = {
       format: Math.max(format, this.#setting.format),
       noGoReaders: noGoReaders || this.#setting.noGoReaders,

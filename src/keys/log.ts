@@ -132,7 +132,6 @@ export class Log {
   }
 
   memberJoined(address: string): void {
-    this.#parts?.format.memberJoined(address);
     this.statePrefixes.memberJoined(address);
   }
 

@@ -78,7 +78,6 @@ export class Promotions {
    */
   async recordRestore(restoreId: string): Promise<void> {
     const { log, store } = this;
-    if (!(await log.abilities()).hasTableOrder) return;
     this.#isRestored = true;
     const id = `restore.${restoreId}`;
     const end = await log.end();
@@ -175,22 +174,20 @@ export class Promotions {
     while (this.#recorded !== this.timeline) {
       const { timeline } = this;
       const { seen } = this.#former;
-      if ((await log.abilities(rest())).hasTableOrder) {
-        // The end is read first: without a record, no node had committed by then.
-        const end = await log.end(rest());
-        const all = await log.read(PROMOTIONS_KEY, MAX_RECORDS, rest());
-        if (this.timeline !== timeline) continue;
-        const records = all.filter(({ id }) => id.startsWith(`${timeline}.`));
-        const [last] = records;
-        if (last === undefined && when === "if-lost" && seen <= end) return;
-        const kept = last === undefined ? end : Number(last.value);
-        if (last === undefined || last.timestamp <= seen) {
-          await this.#commitRecord(records, kept, rest());
-          continue;
-        }
-        if (seen > kept && this.#recorded !== timeline) this.#warnOfLoss(seen - kept);
+      // The end is read first: without a record, no node had committed by then.
+      const end = await log.end(rest());
+      const all = await log.read(PROMOTIONS_KEY, MAX_RECORDS, rest());
+      if (this.timeline !== timeline) continue;
+      const records = all.filter(({ id }) => id.startsWith(`${timeline}.`));
+      const [last] = records;
+      if (last === undefined && when === "if-lost" && seen <= end) return;
+      const kept = last === undefined ? end : Number(last.value);
+      if (last === undefined || last.timestamp <= seen) {
+        await this.#commitRecord(records, kept, rest());
+        continue;
       }
-      if (this.timeline === timeline) this.#recorded = timeline;
+      if (seen > kept && this.#recorded !== timeline) this.#warnOfLoss(seen - kept);
+      this.#recorded = timeline;
     }
   }
 

@@ -21,6 +21,7 @@ import { resolveAll } from "./address.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
 import { followMemoryLimit } from "./follow-memory-limit.ts";
+import { findMigration } from "./find-migration.ts";
 import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
 import { type ClientParts, Core, type NodeDependencies } from "./core.ts";
@@ -174,6 +175,7 @@ async function startParts(
   const store = await openNodeStore({ ...known, counts, heldLocks, isolation, loginThrottle });
   opening.defer(() => store?.close());
   const { settings, cluster } = await starting.race(findCluster(checked, store, runtime.clock));
+  const migrate = await starting.race(findMigration(store, { ...known, ...settings }));
   const credentials = await openCredentials({ ...known, log: store?.log ?? null });
   opening.defer(() => credentials.close());
   /** Options for both requests to other nodes and requests from them. */
@@ -221,6 +223,7 @@ async function startParts(
     store: goNodes?.store ?? store,
     peers: goNodes?.peers ?? peers,
     goNodes,
+    migrate,
     resolve: network === undefined ? resolveAll : undefined,
     scratch: systemScratch(checked.spill.folder),
     limits: () => ({

@@ -22,7 +22,7 @@ export interface OpenOptions extends TableNames {
   readonly storePassword?: (() => string | Promise<string>) | undefined;
   /** Remembers a refused password from one attempt to open the store to the next. Default: each attempt logs in. */
   readonly loginThrottle?: LoginThrottle | undefined;
-  /** Whether the store migrates the tables of an older release in the background, as a node does. Default: false. */
+  /** Whether a node opens the store. It then gets `Store.migrate`, and fails if its user may not migrate. Default: false. */
   readonly migrates?: boolean | undefined;
   /** Lock name of the node's cluster. A node that gives it must call `Store.shareConnections`. Default: no node asks. */
   readonly clusterName?: string | undefined;

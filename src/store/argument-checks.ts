@@ -116,9 +116,6 @@ export function checkCommit(
   for (const { key, id } of expected) {
     checkKey(key, limits);
     checkText("id", id, MAX_ID_BYTES);
-    if (!abilities.hasTableOrder && !lastIds.has(key)) {
-      throw usageError("this store checks only keys that the commit writes: drop the condition");
-    }
   }
   fences.forEach(checkFence);
 }

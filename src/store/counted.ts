@@ -110,6 +110,7 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
     inbox: store.inbox && countedCalls(store.inbox, CALLS.inbox, counts),
     servers,
     shareConnections: store.shareConnections,
+    migrate: store.migrate,
     inboxAdmin: store.inboxAdmin && countedCalls(store.inboxAdmin, CALLS.inboxAdmin, counts),
     identity: (...given) => counts.track("identity", () => store.identity(...given)),
     ping: (...given) => counts.track("ping", () => store.ping(...given)),

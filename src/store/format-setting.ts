@@ -12,10 +12,6 @@ export const MARKS_FORMAT = 2;
 /** The setting's text for a lock table and a log table that are created together. */
 export const NEW_TABLES_FORMAT = String(MARKS_FORMAT);
 
-/** Problem and fix of a table without one order across keys, which MARKS_FORMAT needs. */
-export const NOT_MIGRATED =
-  "the tables are not migrated yet: run `hedgerow schema apply` as a user who may change them";
-
 const NO_GO_READERS = "no-go-readers";
 
 export interface FormatSetting {

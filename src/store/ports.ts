@@ -52,6 +52,11 @@ export interface Store {
   readonly servers?: ServerHistory | undefined;
   /** Only if the nodes share a limit of connections. Until this call, the node uses as few as possible. */
   readonly shareConnections?: ((position: () => ClusterPosition) => void) | undefined;
+  /**
+   * Only if a node has opened PostgreSQL's tables of 0.1.0. Gives the log table its order, which may take hours. Until then
+   * a commit also starts this migration, and reads by prefix must wait.
+   */
+  readonly migrate?: ((options: CallOptions) => Promise<void>) | undefined;
   /** Resolves if the store responds. Rejects with the problem and its fix. */
   ping(options?: CallOptions): Promise<void>;
   /** Idempotent. */
@@ -380,11 +385,6 @@ export interface SnapshotPage {
 }
 
 export interface LogAbilities {
-  /**
-   * Whether the table has one order across keys. Without it `end`, `changes` and `newest` throw `not_supported`, and
-   * a commit may only expect versions of keys for which it has rows.
-   */
-  readonly hasTableOrder: boolean;
   /** Rows of one key in a commit: one; several with rising ids, since they share a timestamp; or any. */
   readonly versionsPerKey: "one" | "rising-ids" | "any";
   /** Whether `changes` reads all versions under its prefix, however few are new. Default: false. */
@@ -458,7 +458,7 @@ export interface ServerTimeline {
 export interface LogStore {
   /** Absent if the database never loses a commit. */
   readonly timeline?: ServerTimeline | undefined;
-  /** Abilities may grow while the store is open, by a migration. The store stops reading them once it has all. */
+  /** Constant, and reads no database. */
   abilities(options?: CallOptions): Promise<LogAbilities>;
   /**
    * The log's time, in microseconds since the epoch: the database's clock, or the table's greatest timestamp if that

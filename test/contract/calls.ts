@@ -7,17 +7,8 @@ import { expectCode } from "../kit/errors.ts";
 import { entry, type FullStore, type MakeWorld, useWorld } from "./world.ts";
 import { lookedAtLater } from "../kit/wait.ts";
 
-interface Prepared {
-  readonly fence: Fence;
-  readonly hasTableOrder: boolean;
-}
-
 /** Makes every call of a store once, on names that no test uses. */
-function everyCall(
-  store: FullStore,
-  { fence, hasTableOrder }: Prepared,
-  options?: CallOptions,
-): Promise<unknown>[] {
+function everyCall(store: FullStore, fence: Fence, options?: CallOptions): Promise<unknown>[] {
   const { lock, log, semaphores } = store;
   const takeover = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
   const permit = { owner: "o", holder: "h:1", incarnation: 1, grant: "g", detached: false };
@@ -36,13 +27,9 @@ function everyCall(
     log.readAfter("fresh", null, 1, options),
     log.lookUp({ keys: ["fresh"], ids: [], locks: [] }, options),
     log.keys(null, 1, options),
-    ...(hasTableOrder
-      ? [
-          log.end(options),
-          log.changes("", 0, size, options),
-          log.newest("", 1, null, size, options),
-        ]
-      : []),
+    log.end(options),
+    log.changes("", 0, size, options),
+    log.newest("", 1, null, size, options),
     log.trim([{ key: "fresh", before: 1 }], 1, 1, fence, options),
     semaphores.change([change], fence, options),
     semaphores.read("fresh", options),
@@ -65,11 +52,6 @@ export function callsContract(makeWorld: MakeWorld): void {
   describe("calls", () => {
     const { world, store, other, fence } = useWorld(makeWorld);
 
-    const prepare = async (): Promise<Prepared> => ({
-      ...(await store().log.abilities()),
-      fence: await fence(),
-    });
-
     /** Expects that no call of `everyCall` had an effect. */
     const expectNothingDone = async (claim: Fence): Promise<void> => {
       expect(await other().lock.read("fresh")).toBeNull();
@@ -80,24 +62,24 @@ export function callsContract(makeWorld: MakeWorld): void {
     };
 
     test("each call gets a response within its timeout", async () => {
-      const prepared = await prepare();
-      await Promise.all(everyCall(store(), prepared, { timeoutMs: 60_000 }));
+      const claim = await fence();
+      await Promise.all(everyCall(store(), claim, { timeoutMs: 60_000 }));
       await store().ping();
     });
 
     test.each(ENDED)("a call %s does nothing", async (_, options, code) => {
-      const prepared = await prepare();
-      for (const call of everyCall(store(), prepared, options)) await expectCode(call, code);
-      await expectNothingDone(prepared.fence);
+      const claim = await fence();
+      for (const call of everyCall(store(), claim, options)) await expectCode(call, code);
+      await expectNothingDone(claim);
     });
 
     test("a closed store throws `stopped`, can be closed again, and does not affect others", async () => {
-      const prepared = await prepare();
+      const claim = await fence();
       await store().close();
       await store().close();
-      for (const call of everyCall(store(), prepared)) await expectCode(call, "stopped");
-      await expectNothingDone(prepared.fence);
-      await append(other().log, [entry("k", "1", "v")], prepared.fence);
+      for (const call of everyCall(store(), claim)) await expectCode(call, "stopped");
+      await expectNothingDone(claim);
+      await append(other().log, [entry("k", "1", "v")], claim);
       await other().ping();
     });
 

@@ -122,14 +122,10 @@ export function commitContract(makeWorld: MakeWorld): void {
       }
     });
 
-    test("a key without a row is checked if the table has one order, else the commit is rejected", async () => {
+    test("a key without a row is checked", async () => {
       await put("checked", "1");
       const putIfChecked = (id: string) =>
         commit([entry("k", "1", "v")], { expected: [{ key: "checked", id }] });
-      if (!(await store().log.abilities()).hasTableOrder) {
-        await expectCode(putIfChecked("1"), "invalid_argument");
-        return;
-      }
       for (const id of ["", "2"]) expect(await putIfChecked(id)).toBe("refused");
       expect(await putIfChecked("1")).toBe("committed");
       expect(await commit([], { expected: [{ key: "missing", id: "" }] })).toBe("committed");

@@ -2,7 +2,6 @@ import { SQL } from "bun";
 import { systemRuntime } from "../../src/runtime/system.ts";
 import type { Store } from "../../src/store/ports.ts";
 import { openPostgres } from "../../src/store/postgres/open.ts";
-import { releasedTables, rowsUser } from "../kit/postgres/released-tables.ts";
 import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
 import type { World } from "./world.ts";
 
@@ -10,26 +9,11 @@ let worlds = 0;
 /** Worlds that no test uses now, by URL. */
 const unused = new Map<string, World[]>();
 
-/** A user without rights to change tables. */
-const ROWS_USER = "contract_rows";
-
 /** Creates tables in the shared server, which the stores reach at `url`. Time passes in real time. */
 export async function postgresWorld(url?: string): Promise<World> {
   const server = await sharedPostgres();
   const at = url ?? server.url;
   return unused.get(at)?.pop() ?? makeWorld(server, at, ++worlds);
-}
-
-/** The same with the tables of a former release, and a user who cannot migrate them. */
-export async function unmigratedWorld(): Promise<World> {
-  const server = await sharedPostgres();
-  const url = `postgres://${ROWS_USER}@${server.host}/postgres`;
-  const free = unused.get(url)?.pop();
-  if (free !== undefined) return free;
-  const number = ++worlds;
-  const names = [`locktable${number}`, `logtable${number}`] as const;
-  await server.sql(`${releasedTables(...names)}; ${rowsUser(ROWS_USER, ...names)}`);
-  return makeWorld(server, url, number);
 }
 
 function makeWorld(server: PostgresServer, url: string, number: number): World {

@@ -76,13 +76,6 @@ export function readerContract(makeWorld: MakeWorld): void {
     /** Commits a transaction. Returns the timestamp of its first row. */
     const write = async (...puts: Put[]) => (await append(store().log, rowsOf(puts)))[0] as number;
 
-    const testWithOrder = (name: string, run: () => Promise<void>) =>
-      test(name, async () => {
-        if ((await store().log.abilities()).hasTableOrder) return run();
-        await expectCode(reader().list(), "not_supported");
-        await expectCode(reader().mirror(""), "not_supported");
-      });
-
     const watchUntilSynced = async (prefix: string, cursor?: string) => {
       const batches: WatchBatch[] = [];
       for await (const batch of reader().watchPrefix({ prefix, cursor })) {
@@ -218,31 +211,26 @@ export function readerContract(makeWorld: MakeWorld): void {
       expect(await Promise.all(values.slice(20))).toEqual(Array(20).fill("third"));
     });
 
-    testWithOrder(
-      "all pages of a list show the moment of the first, except purged keys, and a watch continues there",
-      async () => {
-        await write(
-          ...["p/a", "p/b", "p/c", "p/d", "p/e", "p/f", "q"].map((key): Put => [key, "1"]),
-        );
-        await write(["p/b", "", "deleted"]);
-        let page = await reader().list({ prefix: "p/", limit: 1 });
-        const { cursor } = page;
-        const entries = [...page.entries];
-        await write(["p/c", "2"], ["p/cc", "2"], ["p/d", "", "deleted"], ["p/e", "", "purged"]);
-        while (page.nextPageToken !== null) {
-          page = await reader().list({ prefix: "p/", limit: 1, pageToken: page.nextPageToken });
-          expect([page.cursor, page.entries.length <= 1]).toEqual([cursor, true]);
-          entries.push(...page.entries);
-        }
-        expect(describeEntries(entries)).toEqual(["p/a=1", "p/c=1", "p/d=1", "p/f=1"]);
-        const changes = describeEntries(entriesOf(await watchUntilSynced("p/", cursor)));
-        expect(changes).toEqual(["p/c=2", "p/cc=2", "p/d deleted", "p/e deleted"]);
-        const all = describeEntries((await reader().list()).entries);
-        expect(all).toEqual(["p/a=1", "p/c=2", "p/cc=2", "p/f=1", "q=1"]);
-      },
-    );
+    test("all pages of a list show the moment of the first, except purged keys, and a watch continues there", async () => {
+      await write(...["p/a", "p/b", "p/c", "p/d", "p/e", "p/f", "q"].map((key): Put => [key, "1"]));
+      await write(["p/b", "", "deleted"]);
+      let page = await reader().list({ prefix: "p/", limit: 1 });
+      const { cursor } = page;
+      const entries = [...page.entries];
+      await write(["p/c", "2"], ["p/cc", "2"], ["p/d", "", "deleted"], ["p/e", "", "purged"]);
+      while (page.nextPageToken !== null) {
+        page = await reader().list({ prefix: "p/", limit: 1, pageToken: page.nextPageToken });
+        expect([page.cursor, page.entries.length <= 1]).toEqual([cursor, true]);
+        entries.push(...page.entries);
+      }
+      expect(describeEntries(entries)).toEqual(["p/a=1", "p/c=1", "p/d=1", "p/f=1"]);
+      const changes = describeEntries(entriesOf(await watchUntilSynced("p/", cursor)));
+      expect(changes).toEqual(["p/c=2", "p/cc=2", "p/d deleted", "p/e deleted"]);
+      const all = describeEntries((await reader().list()).entries);
+      expect(all).toEqual(["p/a=1", "p/c=2", "p/cc=2", "p/f=1", "q=1"]);
+    });
 
-    testWithOrder("keys that a purge hides between two pages leave no page empty", async () => {
+    test("keys that a purge hides between two pages leave no page empty", async () => {
       await write(...numbered("p/", 4));
       const first = await reader().list({ prefix: "p/", limit: 1 });
       await write(["p/0001", "", "purged"], ["p/0002", "", "purged"]);
@@ -260,128 +248,107 @@ export function readerContract(makeWorld: MakeWorld): void {
       expect(await keysOf("__schedule/")).toEqual(["__schedule/state/job"]);
     });
 
-    testWithOrder(
-      "lists and watches have the rows of schedules only for such a prefix",
-      async () => {
-        const { cursor } = await reader().list();
-        await write(...["__schedule/state/job", "schedule/job"].map(emptyPut));
-        const expected = {
-          "": ["schedule/job="],
-          __s: [],
-          "__schedule/": ["__schedule/state/job="],
-        };
-        for (const [prefix, entries] of Object.entries(expected)) {
-          expect(describeEntries((await reader().list({ prefix })).entries)).toEqual(entries);
-          expect(describeEntries(entriesOf(await watchUntilSynced(prefix)))).toEqual(entries);
-          expect(describeEntries(entriesOf(await watchUntilSynced(prefix, cursor)))).toEqual(
-            entries,
-          );
-        }
-      },
-    );
+    test("lists and watches have the rows of schedules only for such a prefix", async () => {
+      const { cursor } = await reader().list();
+      await write(...["__schedule/state/job", "schedule/job"].map(emptyPut));
+      const expected = {
+        "": ["schedule/job="],
+        __s: [],
+        "__schedule/": ["__schedule/state/job="],
+      };
+      for (const [prefix, entries] of Object.entries(expected)) {
+        expect(describeEntries((await reader().list({ prefix })).entries)).toEqual(entries);
+        expect(describeEntries(entriesOf(await watchUntilSynced(prefix)))).toEqual(entries);
+        expect(describeEntries(entriesOf(await watchUntilSynced(prefix, cursor)))).toEqual(entries);
+      }
+    });
 
-    testWithOrder(
-      "a watch continues at each of its cursors, in the snapshot and after it",
-      async () => {
-        const large = "v".repeat(400_000);
-        for (const put of numbered("p/", 5, large)) await write(put);
-        const batches: WatchBatch[] = [];
-        for await (const batch of reader().watchPrefix({ prefix: "p/" })) {
-          if (batches.push(batch) === 1)
-            for (const put of numbered("p/", 5, large)) await write(put);
-          if (batch.synced) break;
-        }
-        const versionsOf = (some: WatchBatch[]) => entriesOf(some).map(({ version }) => version);
-        expect([new Set(versionsOf(batches)).size, batches.length > 3]).toEqual([10, true]);
-        for (const [i, { cursor }] of batches.entries()) {
-          expect(versionsOf(await watchUntilSynced("p/", cursor))).toEqual(
-            versionsOf(batches.slice(i + 1)),
-          );
-        }
-      },
-    );
-
-    testWithOrder(
-      "no batch splits a transaction, although the store's pages end by count and by bytes",
-      async () => {
-        const { cursor } = await reader().list();
-        const transactions = Array.from({ length: 12 }, (_, i) => numbered(`p/${i}/`, 90));
-        transactions.push(numbered("p/large/", 4, "v".repeat(700_000)), numbered("p/last/", 1));
-        for (const puts of transactions) await write(...puts);
-        const batches = await watchUntilSynced("p/", cursor);
-        const ids = batches.flatMap(({ entries }) => [...new Set(entries.map(({ id }) => id))]);
-        expect([ids.length, batches.length > 1]).toEqual([transactions.length, true]);
-        expect(entriesOf(batches)).toHaveLength(transactions.flat().length);
-      },
-    );
-
-    testWithOrder(
-      "a watch from an old cursor skips purged versions, also on pages before the purge",
-      async () => {
-        const { cursor } = await reader().list();
-        await write(["p/purged", "secret"]);
-        for (const put of numbered("p/", 4, "v".repeat(600_000))) await write(put);
-        await write(["p/purged", "secret"]);
-        await write(["p/purged", "", "purged"]);
-        const entries = entriesOf(await watchUntilSynced("p/", cursor));
-        expect(describeEntries(entries.filter(({ key }) => key === "p/purged"))).toEqual([
-          "p/purged deleted",
-        ]);
-        expect(entries).toHaveLength(5);
-      },
-    );
-
-    testWithOrder(
-      "a mirror that opens during transfers always has their sum, and ends equal to the table",
-      async () => {
-        const balances = [100, 100, 100];
-        const putOf = (account: number): Put => [`p/${account}`, `${balances[account]}`];
-        await write(...[0, 1, 2].map(putOf));
-        const sums = new Set<number>();
-        const onChange = () =>
-          void sums.add(mirror.values().reduce((sum, { value }) => sum + Number(value), 0));
-        const log = reader();
-        const transfer = async (from: number, to: number) => {
-          balances[from] = (balances[from] as number) - from - 1;
-          balances[to] = (balances[to] as number) + from + 1;
-          await write(putOf(from), putOf(to));
-          log.committed(null, ["p/0"]);
-        };
-        const [mirror] = await Promise.all([log.mirror("p/", { onChange }), transfer(0, 1)]);
-        for (let i = 0; i < 20; i++) await transfer(i % 3, (i + 1) % 3);
-        const { entries } = await log.list({ prefix: "p/" });
-        await until("the mirror has all", () =>
-          entries.every((entry) => Bun.deepEquals(mirror.get(entry.key), entry)),
+    test("a watch continues at each of its cursors, in the snapshot and after it", async () => {
+      const large = "v".repeat(400_000);
+      for (const put of numbered("p/", 5, large)) await write(put);
+      const batches: WatchBatch[] = [];
+      for await (const batch of reader().watchPrefix({ prefix: "p/" })) {
+        if (batches.push(batch) === 1) for (const put of numbered("p/", 5, large)) await write(put);
+        if (batch.synced) break;
+      }
+      const versionsOf = (some: WatchBatch[]) => entriesOf(some).map(({ version }) => version);
+      expect([new Set(versionsOf(batches)).size, batches.length > 3]).toEqual([10, true]);
+      for (const [i, { cursor }] of batches.entries()) {
+        expect(versionsOf(await watchUntilSynced("p/", cursor))).toEqual(
+          versionsOf(batches.slice(i + 1)),
         );
-        await mirror.close();
-        expect([...sums]).toEqual([300]);
-      },
-    );
+      }
+    });
 
-    testWithOrder(
-      "a cursor beyond the table's end has expired, and other bad input is refused",
-      async () => {
-        await write(["p/a", "1"], ["p/b", "1"]);
-        const log = reader();
-        const { cursor, nextPageToken } = await log.list({ prefix: "p/", limit: 1 });
-        const pageToken = nextPageToken as string;
-        await expectCode(watchUntilSynced("p/", `${LATER}`), "expired");
-        await expectCode(
-          log.list({ prefix: "p/", pageToken: pageToken.replace(/^\d+/, `${LATER}`) }),
-          "expired",
-        );
-        const refused = [
-          () => watchUntilSynced("p/", "yesterday"),
-          () => watchUntilSynced("q/", pageToken),
-          () => watchUntilSynced("__hedgerow/"),
-          () => log.list({ prefix: "q/", pageToken }),
-          () => log.list({ prefix: "p/", pageToken: cursor }),
-          () => log.list({ prefix: "__hedgerow/due/" }),
-          () => log.list({ limit: 1_001 }),
-          () => log.mirror("\ud800"),
-        ];
-        for (const call of refused) await expectCode(call(), "invalid_argument");
-      },
-    );
+    test("no batch splits a transaction, although the store's pages end by count and by bytes", async () => {
+      const { cursor } = await reader().list();
+      const transactions = Array.from({ length: 12 }, (_, i) => numbered(`p/${i}/`, 90));
+      transactions.push(numbered("p/large/", 4, "v".repeat(700_000)), numbered("p/last/", 1));
+      for (const puts of transactions) await write(...puts);
+      const batches = await watchUntilSynced("p/", cursor);
+      const ids = batches.flatMap(({ entries }) => [...new Set(entries.map(({ id }) => id))]);
+      expect([ids.length, batches.length > 1]).toEqual([transactions.length, true]);
+      expect(entriesOf(batches)).toHaveLength(transactions.flat().length);
+    });
+
+    test("a watch from an old cursor skips purged versions, also on pages before the purge", async () => {
+      const { cursor } = await reader().list();
+      await write(["p/purged", "secret"]);
+      for (const put of numbered("p/", 4, "v".repeat(600_000))) await write(put);
+      await write(["p/purged", "secret"]);
+      await write(["p/purged", "", "purged"]);
+      const entries = entriesOf(await watchUntilSynced("p/", cursor));
+      expect(describeEntries(entries.filter(({ key }) => key === "p/purged"))).toEqual([
+        "p/purged deleted",
+      ]);
+      expect(entries).toHaveLength(5);
+    });
+
+    test("a mirror that opens during transfers always has their sum, and ends equal to the table", async () => {
+      const balances = [100, 100, 100];
+      const putOf = (account: number): Put => [`p/${account}`, `${balances[account]}`];
+      await write(...[0, 1, 2].map(putOf));
+      const sums = new Set<number>();
+      const onChange = () =>
+        void sums.add(mirror.values().reduce((sum, { value }) => sum + Number(value), 0));
+      const log = reader();
+      const transfer = async (from: number, to: number) => {
+        balances[from] = (balances[from] as number) - from - 1;
+        balances[to] = (balances[to] as number) + from + 1;
+        await write(putOf(from), putOf(to));
+        log.committed(null, ["p/0"]);
+      };
+      const [mirror] = await Promise.all([log.mirror("p/", { onChange }), transfer(0, 1)]);
+      for (let i = 0; i < 20; i++) await transfer(i % 3, (i + 1) % 3);
+      const { entries } = await log.list({ prefix: "p/" });
+      await until("the mirror has all", () =>
+        entries.every((entry) => Bun.deepEquals(mirror.get(entry.key), entry)),
+      );
+      await mirror.close();
+      expect([...sums]).toEqual([300]);
+    });
+
+    test("a cursor beyond the table's end has expired, and other bad input is refused", async () => {
+      await write(["p/a", "1"], ["p/b", "1"]);
+      const log = reader();
+      const { cursor, nextPageToken } = await log.list({ prefix: "p/", limit: 1 });
+      const pageToken = nextPageToken as string;
+      await expectCode(watchUntilSynced("p/", `${LATER}`), "expired");
+      await expectCode(
+        log.list({ prefix: "p/", pageToken: pageToken.replace(/^\d+/, `${LATER}`) }),
+        "expired",
+      );
+      const refused = [
+        () => watchUntilSynced("p/", "yesterday"),
+        () => watchUntilSynced("q/", pageToken),
+        () => watchUntilSynced("__hedgerow/"),
+        () => log.list({ prefix: "q/", pageToken }),
+        () => log.list({ prefix: "p/", pageToken: cursor }),
+        () => log.list({ prefix: "__hedgerow/due/" }),
+        () => log.list({ limit: 1_001 }),
+        () => log.mirror("\ud800"),
+      ];
+      for (const call of refused) await expectCode(call(), "invalid_argument");
+    });
   });
 }

@@ -17,12 +17,11 @@ const runtime = systemRuntime();
 
 type StoreCall = (log: LogStore, n: number) => Promise<unknown>;
 
-/** Repeats calls of the store, each for an equal time, on tables that start with `keys` keys. `change`: SQL to run first. */
+/** Repeats calls of the store, each for an equal time, on tables that start with `keys` keys. */
 function calling(
   name: string,
   keys: number,
   calls: Readonly<Record<string, StoreCall>>,
-  change = "SELECT 1",
 ): Contender {
   return {
     name,
@@ -32,7 +31,7 @@ function calling(
       const server = stack.use(await startPostgres());
       const open = () => openPostgres({ ...TABLES, url: server.url, runtime });
       await (await open()).close();
-      for (const statement of [...fillStatements(keys), change]) await server.sql(statement);
+      for (const statement of fillStatements(keys)) await server.sql(statement);
       const store = stack.adopt(await open(), (opened) => opened.close());
       const running = stack.move();
       let n = 0;
@@ -81,7 +80,7 @@ function cpuMsByProcess({ folder }: PostgresServer): Map<string, number> {
   return times;
 }
 
-function committing(name: string, keyAt: (n: number) => number, change?: string): Contender {
+function committing(name: string, keyAt: (n: number) => number): Contender {
   const commit: StoreCall = (log, n) => {
     const rows = Array.from({ length: 64 }, (_, row) => ({
       key: keyOf(keyAt(64 * n + row)),
@@ -91,12 +90,11 @@ function committing(name: string, keyAt: (n: number) => number, change?: string)
     }));
     return log.commit({ rows, expected: [], fences: [], validUntil: Infinity }, null);
   };
-  return calling(name, 10_000, { commit }, change);
+  return calling(name, 10_000, { commit });
 }
 
 const randomBelow = (end: number) => Math.floor(Math.random() * end);
 const inTurn = (n: number) => n % 10_000;
-const UNDO_MIGRATION = "DROP FUNCTION logtable_stamp CASCADE; DROP INDEX logtable_order";
 
 export const benchmark: Benchmark = {
   summary: "PostgreSQL: time of one commit, and of one read by prefix, without a node",
@@ -107,11 +105,7 @@ export const benchmark: Benchmark = {
         { key: "commitMs", title: "ms", digits: 2 },
         { key: "commitCpuMs", title: "server's CPU ms", digits: 2 },
       ],
-      contenders: [
-        committing("keys in turn", inTurn),
-        committing("one hot key", () => 0),
-        committing("keys in turn, unmigrated", inTurn, UNDO_MIGRATION),
-      ],
+      contenders: [committing("keys in turn", inTurn), committing("one hot key", () => 0)],
       targets: [],
     },
     {

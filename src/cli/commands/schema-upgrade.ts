@@ -1,5 +1,5 @@
-import { HedgerowError, usageError } from "../../errors.ts";
-import { mayHaveGoReaders, NOT_MIGRATED, raiseFormatSetting } from "../../store/format-setting.ts";
+import { usageError } from "../../errors.ts";
+import { mayHaveGoReaders, raiseFormatSetting } from "../../store/format-setting.ts";
 import { adapterFor, openStore, shownStore } from "../../store/open.ts";
 import { command } from "../command.ts";
 import { interruptible } from "../exit.ts";
@@ -35,8 +35,6 @@ export default command({
     if (noGoReaders && !mayHaveGoReaders(store)) {
       throw usageError(`no Go program reads ${adapterFor(url).name}: drop --no-go-readers`);
     }
-    const { hasTableOrder } = await store.log.abilities({ signal });
-    if (!hasTableOrder) throw new HedgerowError("not_supported", NOT_MIGRATED);
     const setting = await raiseFormatSetting(store.settings, noGoReaders, { signal });
     if (json) return printJson(stdout, setting);
     const readers = setting.noGoReaders ? ", not for Go readers" : "";

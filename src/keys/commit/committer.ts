@@ -86,7 +86,7 @@ export type CommitListener = (
 
 export interface CommitterOptions {
   readonly store: Pick<LogStore, "commit" | "lookUp">;
-  readonly format: Pick<LogFormat, "versionsPerKey" | "backgroundRowsPerCommit" | "forgetOrder">;
+  readonly format: Pick<LogFormat, "versionsPerKey" | "backgroundRowsPerCommit">;
   /** null: the committer writes without the leader's fence. */
   readonly leadership: Leadership | null;
   readonly clock: Clock;
@@ -278,7 +278,6 @@ export class Committer {
       }
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
-      if (error.code === "invalid_argument" && format.forgetOrder()) return this.#requeue(open);
       for (const queued of open) this.#fail(queued, error);
     }
   }

@@ -101,7 +101,7 @@ export class DueReader {
  * Milliseconds between the leader's reads of the due rows while no commit or report announces any. The interval grows
  * with the leader's lease: a longer lease is renewed less often, and these reads should stay few beside the renewals.
  */
-export function idlePollMs({ options }: ExpiryTerm): number {
+function idlePollMs({ options }: ExpiryTerm): number {
   return Math.max(20_000, 4 * options.leaseMs);
 }
 

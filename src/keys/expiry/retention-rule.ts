@@ -45,9 +45,9 @@ export class RetentionRule {
     return rows.filter(({ key }) => !kept.some((prefix) => key.startsWith(prefix)));
   }
 
-  /** Whether the key may have versions to delete, now or within `aheadMs`. */
-  mayHaveOldVersions({ oldest, newest }: KeyHistory, time: number, aheadMs = 0): boolean {
-    return oldest < Math.min(newest, this.#ageBound(time) + aheadMs * 1e3);
+  /** Whether the key may have versions to delete. */
+  mayHaveOldVersions({ oldest, newest }: KeyHistory, time: number): boolean {
+    return oldest < Math.min(newest, this.#ageBound(time));
   }
 
   /**

@@ -12,8 +12,6 @@ import { READ_LIMITS } from "./watch-target.ts";
 export const SCAN_INTERVAL_MS = 200;
 /** Maximum pages of one scan. With more changes it is cheaper that each watcher reads its own. */
 const MAX_PAGES = 4;
-/** Milliseconds of pause for each watched key on a table without an order, where each scan makes all watchers read. */
-const PAUSE_PER_KEY_MS = 1;
 /** Maximum milliseconds between scans. */
 const MAX_PAUSE_MS = 10_000;
 /**
@@ -80,16 +78,14 @@ export class ChangeScanner {
         this.client.onUnreachable(unreachableError()),
       );
       try {
-        const { hasTableOrder, scansForChanges } = await store.abilities(READ_LIMITS);
-        if (!hasTableOrder) this.client.onWritten(null);
-        else if (scansForChanges)
-          this.client.onNamesWritten(await poller.poll(this.client.names()));
+        const { scansForChanges } = await store.abilities(READ_LIMITS);
+        if (scansForChanges) this.client.onNamesWritten(await poller.poll(this.client.names()));
         else position = await this.#scan(position, since);
         isFailing = false;
         unreachable.cancel();
         unreachable = null;
         // On a store that reads all versions of the prefix, scans take at most half of the time.
-        minPauseMs = hasTableOrder ? clock.now() - startedAt : count * PAUSE_PER_KEY_MS;
+        minPauseMs = clock.now() - startedAt;
       } catch (error) {
         logger.debug("cannot read the table's changes", errorFields(error));
         if (!isFailing) this.client.onWritten(null); // the watchers' own reads show them the failure

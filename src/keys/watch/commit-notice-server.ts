@@ -14,8 +14,6 @@ import { READ_LIMITS } from "./watch-target.ts";
 const MAX_WAIT_MS = 10_000;
 /** Milliseconds that the first scan looks back. They cover the time until a cut-off member is suspected. */
 const LOOK_BACK_MS = 10_000;
-/** Minimum milliseconds between two reads of the store's abilities, which a migration may extend. */
-const ABILITIES_INTERVAL_MS = 30_000;
 
 /**
  * The leader's side of the commit notices. `RecentCommits` holds the written keys and the waiting requests. The keys come
@@ -29,9 +27,8 @@ export class CommitNoticeServer {
   #cutOffAt = Number.NEGATIVE_INFINITY;
   /** Time of the last request of a node that relies on this leader's scans. */
   #polledAt = Number.NEGATIVE_INFINITY;
-  /** Whether a scan is known to find all written keys. It then also serves the nodes that list no names. */
-  #scansAllKeys = false;
-  #abilitiesReadAt = Number.NEGATIVE_INFINITY;
+  /** Whether a scan finds all written keys, and so also serves the nodes that list no names; null until that is read. */
+  #scansAllKeys: boolean | null = null;
 
   /** `onUnreachable` is called when the scans get no response from the store. */
   constructor(
@@ -71,11 +68,11 @@ export class CommitNoticeServer {
     const awaited = allKeys ? "all-keys" : { keys: request.keys, prefixes: request.prefixes };
     const filter = allKeys && isUsableFilter(request) ? request : undefined;
     const answer = this.#commits.next(leaderToken, awaited, seen, waitMs, signal, filter);
-    const scansForNode = !allKeys || this.#scansAllKeys;
+    const scansForNode = !allKeys || this.#scansAllKeys === true;
     if (scansForNode) {
       this.#polledAt = this.options.runtime.clock.now();
       if (this.#needsScans()) this.#scanner.start(LOOK_BACK_MS);
-    } else void this.#readAbilities();
+    } else if (this.#scansAllKeys === null) void this.#readAbilities();
     const { keys, prefixes, anyKey = false, token, since } = await answer;
     return {
       keys: [...keys],
@@ -96,12 +93,10 @@ export class CommitNoticeServer {
   }
 
   async #readAbilities(): Promise<void> {
-    const { store, runtime, logger } = this.options;
-    if (runtime.clock.now() - this.#abilitiesReadAt < ABILITIES_INTERVAL_MS) return;
-    this.#abilitiesReadAt = runtime.clock.now();
+    const { store, logger } = this.options;
     try {
-      const { hasTableOrder, scansForChanges } = await store.abilities(READ_LIMITS);
-      this.#scansAllKeys = hasTableOrder && !scansForChanges;
+      const { scansForChanges } = await store.abilities(READ_LIMITS);
+      this.#scansAllKeys = !scansForChanges;
     } catch (error) {
       // Until the next read, the nodes scan by themselves.
       logger.debug("cannot read the table's abilities", errorFields(error));

@@ -7,7 +7,6 @@ import { findShortage } from "./connection/connection-shares.ts";
 import { isDenied } from "./errors.ts";
 import { readInboxTable } from "./inbox/inbox-catalog.ts";
 import { foreignTableProblem } from "./inbox/inbox-plan.ts";
-import { NEEDS_ORDER } from "./schema/background-migration.ts";
 import { type DatabaseCatalog, readCatalog } from "./schema/catalog.ts";
 import { findOwnerProblem } from "./schema/object-owners.ts";
 import { findOldSnapshots } from "./old-snapshots.ts";
@@ -16,7 +15,7 @@ import { findPooledReplicas } from "./pooled-replicas.ts";
 import type { ConnectionLane } from "./connection/connection-lane.ts";
 import { engineProblems, findProblems, type SetupProblem } from "./schema/schema.ts";
 import { lostGuarantees, type PrimaryServer } from "./connection/server-reader.ts";
-import { APPLY_AS_OWNER, type OrderState, readOrderState } from "./schema/table-order.ts";
+import { findObstacle, type OrderState, readOrderState } from "./schema/order-state.ts";
 import { qualifyTables, type Tables } from "./schema/tables.ts";
 import { findLongLocks, tryWrites } from "./trial.ts";
 
@@ -53,7 +52,7 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
     notes.push(...(await findOldSnapshots(lane, CALL)), ...(await checkConnections(lane)));
     if (catalog.missing.length === 0) notes.push(...(await checkBackupRights(lane, tables, CALL)));
     if (catalog.missing.length === 0 && options.logTable !== "") {
-      notes.push(orderFinding(await readOrderState(lane, tables, CALL)));
+      notes.push(orderFinding(tables, await readOrderState(lane, tables, CALL)));
     }
     const owners = await checkOwners(lane, tables);
     findings.push(...owners);
@@ -95,17 +94,21 @@ function otherSchemas({ isSchemaNamed, otherSchemas: others }: DatabaseCatalog):
   ];
 }
 
-/** Nodes run on a table without an order, so a missing order is only a warning. */
-function orderFinding({ isComplete, index, mayMigrate }: OrderState): Finding {
-  if (isComplete) return passed("migration", "the log table has its order");
+function orderFinding(tables: Tables, state: OrderState): Finding {
+  if (state.isComplete) return passed("migration", "the log table has its order");
   const progress = {
     missing: "is not migrated",
     building: "is being migrated, its index is being built",
     invalid: "is not migrated, the build of its index was interrupted",
-    valid: "has its index, but lacks the trigger or functions that this user may call",
-  }[index];
-  const fix = mayMigrate ? "start a node, or run hedgerow schema apply" : APPLY_AS_OWNER;
-  return passed("migration", `warning: the log table ${progress}, so ${NEEDS_ORDER} fail: ${fix}`);
+    valid: "has its index, but lacks the trigger or functions",
+  }[state.index];
+  const obstacle = findObstacle(tables, state);
+  if (obstacle !== null && state.index !== "building")
+    return failed("migration", obstacle.problem, obstacle.fix);
+  return passed(
+    "migration",
+    `warning: the log table ${progress}: start a node, or run hedgerow schema apply`,
+  );
 }
 
 async function checkOwners(lane: ConnectionLane, tables: Tables): Promise<Finding[]> {

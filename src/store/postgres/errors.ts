@@ -3,8 +3,6 @@ import { type ErrorCode, HedgerowError, messageOf } from "../../errors.ts";
 
 /** The text with which `writeGuard` fails a statement. */
 export const GUARD_FAILURE = "hedgerow: an abandoned write was refused";
-/** The text with which a commit fails if another one has written a key that it checked. */
-export const COMMIT_CONFLICT = "hedgerow: another commit came first";
 
 /** The fix for a missing right. */
 export const ASK_DOCTOR = "hedgerow doctor names the rights that the user lacks";
@@ -87,7 +85,6 @@ function sqlState(error: unknown): string | null {
 /** Whether the server rolled the statement back because of another one, whose effect a retry sees. */
 export function isRolledBack(error: unknown): boolean {
   const state = sqlState(error);
-  if (state === INVALID_TEXT) return messageOf(error).includes(COMMIT_CONFLICT);
   return state === UNIQUE_VIOLATION || state === SERIALIZATION || state === DEADLOCK;
 }
 

@@ -5,7 +5,6 @@ import { databaseId, timeLeft } from "../calls.ts";
 import type { Store } from "../ports.ts";
 import { rolesByPrefix } from "../queue-grants.ts";
 import { parseAddress } from "./connection/address.ts";
-import { BackgroundMigration } from "./schema/background-migration.ts";
 import { ConnectionPool } from "./connection/connection-pool.ts";
 import { Connector } from "./connection/connector.ts";
 import { followUser } from "./connection/follow-user.ts";
@@ -28,7 +27,7 @@ import { postgresSettings } from "./settings.ts";
 import { lostGuarantees, ServerReader } from "./connection/server-reader.ts";
 import { serverHistory } from "./connection/server-history.ts";
 import { postgresShards } from "./shards.ts";
-import { TableOrder } from "./schema/table-order.ts";
+import { PendingMigration } from "./schema/pending-migration.ts";
 import { qualifyTables, type Tables } from "./schema/tables.ts";
 
 export interface PostgresOptions extends OpenOptions {
@@ -48,7 +47,7 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   const lane = (name: LaneName, guard?: InboxGuard) => new ConnectionLane(pool, name, guard);
   const own = lane("own");
   const users = lane("users");
-  const { tables, order } = await findTables(own, lane("reads"), connector, options).catch(
+  const { tables, migration } = await findTables(own, lane("reads"), connector, options).catch(
     async (error: unknown) => {
       await own.close();
       throw error;
@@ -56,14 +55,6 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   );
   for (const { level, message } of lostGuarantees(connector.servers.current))
     connector.logger[level](message);
-  if (logTable !== "" && options.migrates === true) {
-    const { runtime, logger } = connector;
-    const openLane = () => standaloneLane(connector);
-    const { closed } = pool;
-    const migration = new BackgroundMigration({ order, tables, openLane, runtime, logger, closed });
-    order.onLost = () => migration.start();
-    migration.start();
-  }
   const { hasPasswordFile, readUrlFile } = connector.address;
   if (hasPasswordFile || readUrlFile !== null) void followUser(connector, pool.closed);
   const ownWriter = new GuardedWriter(own, tables);
@@ -73,13 +64,12 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   const inbox = logTable === "" ? undefined : new PostgresInbox(log, tables);
   const setup = inboxSetup(connector, lane("reads"), tables, options, pool.closed);
   if (inbox !== undefined && options.migrates === true) await setup.start();
+  const keys = { ...postgresLog(log, tables), timeline: connector.servers.timeline };
   return {
     lock: postgresLocks(ownWriter, new GuardedWriter(users, tables), tables),
     settings,
-    log:
-      logTable === ""
-        ? null
-        : { ...postgresLog(log, tables, order), timeline: connector.servers.timeline },
+    log: logTable === "" ? null : (migration?.wrapLog(keys) ?? keys),
+    migrate: migration?.run,
     semaphores: logTable === "" ? null : postgresSemaphores(log, tables),
     inbox,
     inboxAdmin: inbox && postgresInboxAdmin(log, tables, inbox, setup),
@@ -109,19 +99,23 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   };
 }
 
-/** Creates the missing tables, and reads whether the log table has its order. */
+/** Creates the missing tables, and finds out whether a node must migrate the others. */
 async function findTables(
   own: ConnectionLane,
   reads: ConnectionLane,
-  { address, reader }: Connector,
+  connector: Connector,
   options: PostgresOptions,
-): Promise<{ readonly tables: Tables; readonly order: TableOrder }> {
+): Promise<{ readonly tables: Tables; readonly migration: PendingMigration | null }> {
+  const { address, reader, logger } = connector;
   const call = { signal: options.signal };
   const tables = await prepareTables(own, address, options, call);
   reader.expectsTables = true;
-  const order = new TableOrder(reads, tables);
-  if (options.logTable !== "") await order.readAbilities(call);
-  return { tables, order };
+  if (options.logTable === "" || options.migrates !== true) return { tables, migration: null };
+  const openLane = () => standaloneLane(connector);
+  return {
+    tables,
+    migration: await PendingMigration.find({ tables, reads, openLane, logger }, call),
+  };
 }
 
 /** Creates the missing tables, and migrates the others. Returns what was added, as in `table locktable`. */

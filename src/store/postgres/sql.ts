@@ -91,7 +91,7 @@ export function tableEnd({ log, keys }: LogTables): string {
       AND timestamp <= ${LAST_MICROS} ORDER BY timestamp DESC LIMIT 1))`;
 }
 
-/** The log's time on a table with an order. */
+/** The log's time. */
 export function logTime(tables: LogTables): string {
   return `greatest(${MICROS}, ${tableEnd(tables)})`;
 }

@@ -26,7 +26,6 @@ import { microsOf, type Statement, statement } from "./values.ts";
 
 /** The rows of a commit share its timestamp, so their ids decide their order. */
 const ABILITIES: LogAbilities = {
-  hasTableOrder: true,
   versionsPerKey: "rising-ids",
   scansForChanges: true,
 };

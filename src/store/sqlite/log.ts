@@ -16,7 +16,6 @@ import { changeReads, keyListReads, keyReads } from "./log-reads.ts";
 import { HAS_VALID_TIME, type LogRows } from "./log-rows.ts";
 
 const ABILITIES: LogAbilities = {
-  hasTableOrder: true,
   versionsPerKey: "any",
   backgroundRowsPerCommit: 192,
 };

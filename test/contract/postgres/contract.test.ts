@@ -3,11 +3,9 @@ import { hasPgBouncer, PgBouncer } from "../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { contract } from "../contract.ts";
-import { postgresWorld, unmigratedWorld } from "../postgres-world.ts";
+import { postgresWorld } from "../postgres-world.ts";
 
 describeWithPostgres("on a server", () => contract("PostgreSQL", () => postgresWorld()));
-
-describeWithPostgres("on unmigrated tables", () => contract("PostgreSQL", unmigratedWorld));
 
 describeWithPostgres("behind a pooler", () => {
   describe.skipIf(!hasPgBouncer)("in transaction mode", () => {

@@ -52,7 +52,7 @@ async function openLeader(store: Store, stack: AsyncDisposableStack) {
   const committer = new Committer({
     ...shared,
     store: log,
-    format: { versionsPerKey: "one", backgroundRowsPerCommit: Infinity, forgetOrder: () => false },
+    format: { versionsPerKey: "one", backgroundRowsPerCommit: Infinity },
     clock,
     random: runtime.random,
     logClock: new LogClock(clock, () => fence.token),

@@ -1,4 +1,4 @@
-import { HedgerowError, usageError } from "../../../src/errors.ts";
+import { usageError } from "../../../src/errors.ts";
 import {
   checkCommit,
   checkCount,
@@ -57,22 +57,16 @@ export function memoryLog(run: Run): LogStore {
           time: timeOf(tables),
         };
       }),
-    end: (options = {}) =>
-      run("read the end", options, (tables) => {
-        checkTableOrder(tables);
-        return tables.end;
-      }),
+    end: (options = {}) => run("read the end", options, ({ end }) => end),
     changes: (prefix, after, size, options = {}) =>
       run("read changes", options, (tables) => {
         checkPrefixRead(prefix, after, size);
-        checkTableOrder(tables);
         return changePage(tables, prefix, after, size);
       }),
     newest: (prefix, at, start, size, options = {}) =>
       run("read a snapshot", options, (tables) => {
         checkPrefixRead(prefix, at ?? 0, size);
         const from = firstKeyFrom(start);
-        checkTableOrder(tables);
         const keys = keysFrom(tables, from).filter((key) => matchesPrefix(key, prefix));
         const position = at ?? tables.end;
         const isSeen = ({ id, timestamp }: StoredEntry) =>
@@ -152,13 +146,8 @@ export function memoryLog(run: Run): LogStore {
   };
 }
 
-function timeOf({ abilities, clock, end }: MemoryTables): number {
-  return Math.max(clock.wallMicros(), abilities.hasTableOrder ? end : 0);
-}
-
-function checkTableOrder({ abilities }: MemoryTables): void {
-  if (abilities.hasTableOrder) return;
-  throw new HedgerowError("not_supported", "the table has no order: run hedgerow schema apply");
+function timeOf({ clock, end }: MemoryTables): number {
+  return Math.max(clock.wallMicros(), end);
 }
 
 /** Checks a rule of callers that real stores rely on. */

@@ -17,7 +17,6 @@ export class MemoryTables {
   readonly #inserted: StoredEntry[] = [];
   observer: LogObserver | null = null;
   abilities: LogAbilities = {
-    hasTableOrder: true,
     versionsPerKey: "any",
     backgroundRowsPerCommit: 192,
   };

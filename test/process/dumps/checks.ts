@@ -84,9 +84,7 @@ export const CHECKS = {
   async format({ node, dump }) {
     const isHedges = dump.store === "spanner" && !hasFeature(dump.version, "deletes");
     await node.put("format", "v", CALL);
-    const deleteKey = () => codeOf(node.delete("format", CALL));
-    if (isHedges) expect(await deleteKey()).toBe("not_supported");
-    else await until("a key can be deleted", async () => (await deleteKey()) === null);
+    expect(await codeOf(node.delete("format", CALL))).toBe(isHedges ? "not_supported" : null);
   },
 
   async claims({ node, observed }) {

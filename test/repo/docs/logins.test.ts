@@ -13,7 +13,7 @@ import { releasedTables } from "../../kit/postgres/released-tables.ts";
 import { findPostgres } from "../../kit/postgres/server.ts";
 import { failureOf, lookedAtLater, until } from "../../kit/wait.ts";
 import { startNode, untilOneCluster } from "../../unit/node/postgres/kit.ts";
-import { openAt, untilOrdered } from "../../unit/store/postgres/released-kit.ts";
+import { openAt, openMigrated } from "../../unit/store/postgres/released-kit.ts";
 import {
   assumesRole,
   BACKEND_GRANT,
@@ -109,7 +109,7 @@ describe.skipIf(lacksPrograms).each(rows)("nodes log in with $name", (row) => {
     expect((await startNode(podUrl(1))).log()).not.toMatch(/GRANT|can read/);
   });
 
-  test("the tables of an older release are migrated, by the owner if the nodes may not", async () => {
+  test("the tables of 0.1.0 are migrated, by the owner if the nodes may not", async () => {
     const { admin, podUrl, ownerUrl } = await setUpLogins(row);
     await admin(
       `SET ROLE ${row.owner}; SET search_path = hedgerow; ${releasedTables("locktable", "logtable")}`,
@@ -117,19 +117,16 @@ describe.skipIf(lacksPrograms).each(rows)("nodes log in with $name", (row) => {
     if (!mayChangeTables) await admin(TABLE_GRANTS);
     if (hasLoginPerPod(row)) await admin(BACKEND_GRANT);
     const warnings: string[] = [];
-    const stores = await Promise.all(
-      ([0, 1] as const).map((pod) => openAt(podUrl(pod), { migrates: true, warnings })),
-    );
     if (!mayChangeTables) {
       const fix = "run hedgerow schema apply as the tables' owner";
-      await until("the nodes warn", () => warnings.join().includes(fix));
+      await expect(startNode(podUrl(0))).rejects.toThrow(fix);
       expect(await complaintsOfDoctor(podUrl(0))).toEqual([expect.stringContaining(fix)]);
       await applySchema(ownerUrl);
     }
-    for (const [pod, store] of stores.entries()) {
-      await untilOrdered(store);
-      await append(store.log, [entry("k", `${pod}`, "v")]);
-    }
+    const stores = await Promise.all(
+      ([0, 1] as const).map((pod) => openMigrated(podUrl(pod), warnings)),
+    );
+    for (const [pod, { log }] of stores.entries()) await append(log, [entry("k", `${pod}`, "v")]);
     if (mayChangeTables) expect(warnings).toEqual([]);
     expect(await complaintsOfDoctor(podUrl(0))).toEqual([]);
   });

@@ -101,7 +101,6 @@ function countingReads(scansForChanges: boolean, nodes = 1) {
   };
   story = new StateStory({ statePrefixes: ["subs/"] }, { nodes, store });
   story.cluster.database.setAbilities({
-    hasTableOrder: true,
     versionsPerKey: "any",
     scansForChanges,
   });

@@ -19,10 +19,9 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 /** Just enough names for a request of all keys. */
 const MANY = MAX_LISTED_NAMES + 20;
 const RETENTION = { configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }) };
-const ORDERED = { hasTableOrder: true, versionsPerKey: "any" } as const;
+const ORDERED = { versionsPerKey: "any" } as const;
 const TABLES = {
-  "with an order": ORDERED,
-  "without an order": { hasTableOrder: false, versionsPerKey: "one" },
+  "with an index of its order": ORDERED,
   "that is scanned for changes": { ...ORDERED, scansForChanges: true },
 } as const;
 

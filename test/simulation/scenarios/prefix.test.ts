@@ -407,21 +407,3 @@ test("a mirror outlasts a failing callback, and ends with `close` and with its n
     1,
   ]);
 });
-
-test("on a table without an order, lists, watches and mirrors of a prefix name `schema apply`", () => {
-  const [, node] = start();
-  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
-  const { reader } = node.core.log;
-  const calls = [
-    () => reader.list(),
-    () => reader.watchPrefix({ prefix: "" }).next(),
-    () => reader.mirror(""),
-  ];
-  for (const call of calls) {
-    const { error } = story.outcome<unknown>(call());
-    expect([error?.code, error?.message]).toEqual([
-      "not_supported",
-      expect.stringContaining("schema apply"),
-    ]);
-  }
-});

@@ -7,7 +7,7 @@ import { Watcher } from "./watcher.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-const ABILITIES = { hasTableOrder: true, versionsPerKey: "any", scansForChanges: true } as const;
+const ABILITIES = { versionsPerKey: "any", scansForChanges: true } as const;
 let story: LifetimeStory;
 afterEach(() => expect(story.wrong).toEqual([]));
 

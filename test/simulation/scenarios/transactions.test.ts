@@ -25,7 +25,7 @@ const codesOf = (calls: Promise<unknown>[]) =>
 describe.each(["any", "rising-ids", "one"] as const)("versions per key: %s", (versionsPerKey) => {
   function start() {
     story = new Story();
-    story.cluster.database.setAbilities({ hasTableOrder: true, versionsPerKey });
+    story.cluster.database.setAbilities({ versionsPerKey });
     return story.leaderFirst();
   }
 

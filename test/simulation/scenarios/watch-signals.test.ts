@@ -79,15 +79,6 @@ test("a node without a leader reads changes five times a second, however many ke
   expect(story.count(/store read on$/)).toBe(0);
 });
 
-test("without a table order, a key's watcher on a node without a leader is at most 250 ms late", () => {
-  const [leader, , node] = start();
-  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
-  const watcher = new Watcher(node, "");
-  story.cluster.pause(leader);
-  story.pass(1_100);
-  expect(longestDelayMs(3_000, () => watcher.seen.length, putUnreported)).toBeLessThan(250);
-});
-
 test("the commits of a member that is cut off from the others reach their watchers, also after it is declared dead", () => {
   const [leader, cutOff, node] = start();
   const seen = watchBothWays(node);

@@ -2,9 +2,11 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { PutResult } from "../../../src/api/keys.ts";
 import type { Log } from "../../../src/keys/log.ts";
-import { LOG_FORMAT_SETTING } from "../../../src/store/format-setting.ts";
+import { LOG_FORMAT_SETTING, raiseFormatSetting } from "../../../src/store/format-setting.ts";
 import { settingRow } from "../../../src/store/reserved-names.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { withGoReaders } from "../world/go-readers.ts";
+import type { ClusterOptions } from "../world/cluster.ts";
 import { Story } from "./world.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
@@ -21,11 +23,10 @@ const WRITES: Readonly<Record<string, KeyWrite>> = {
     log.writer.transact({ put: [{ key: "other", value: "second" }], delete: [key] }),
 };
 
-/** A cluster whose messages arrive in their order, as on a link. `hasOldTables`: the first delete upgrades the format. */
-function start(hasOldTables = false): Story {
-  const story = new Story();
+/** A cluster whose messages arrive in their order, as on a link. */
+function start(options: Partial<ClusterOptions> = {}): Story {
+  const story = new Story(options);
   Object.assign(story.cluster.network.faults, { minDelayMs: 1, maxDelayMs: 1 });
-  if (hasOldTables) story.cluster.database.deleteLockRow(settingRow(LOG_FORMAT_SETTING));
   return story;
 }
 
@@ -46,9 +47,13 @@ describe.each([
     expectOrder(story, story.leaderFirst()[index].core.log, write);
   });
 
-  test("a later put does not overtake a delete that waits for the upgrade of the format", () => {
-    const story = start(true);
-    expectOrder(story, story.leaderFirst()[index].core.log, WRITES["a delete"] as KeyWrite);
+  test("a later put does not overtake a delete that waits for a read of the format", () => {
+    const story = start({ store: withGoReaders });
+    const { database } = story.cluster;
+    database.deleteLockRow(settingRow(LOG_FORMAT_SETTING));
+    const { log } = story.leaderFirst()[index].core;
+    story.value(raiseFormatSetting(database.connect().settings, false, {}));
+    expectOrder(story, log, WRITES["a delete"] as KeyWrite);
   });
 });
 

@@ -91,7 +91,6 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   const { scheduler } = cluster;
   if (!databaseJumps && postgres === undefined) {
     cluster.database.setAbilities({
-      hasTableOrder: true,
       versionsPerKey: go ? "one" : "rising-ids",
     });
   }

@@ -6,7 +6,6 @@ import type {
   Commit,
   CommitOutcome,
   Fence,
-  LogAbilities,
   LogStore,
   StoredEntry,
   Store,
@@ -217,7 +216,7 @@ export class StoreLink {
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
         timeline: this.server === null ? undefined : this.#timeline,
-        abilities: (options) => this.#abilities(log, options),
+        abilities: () => log.abilities(),
         commit: (commit, fence, options) => this.#commit(log, commit, fence, options),
         lookUp: (lookup, options) =>
           this.#call("look up", options, () =>
@@ -253,13 +252,6 @@ export class StoreLink {
       ping: (options) => this.#call("ping", options, () => this.database.ping()),
       close: async () => {},
     };
-  }
-
-  /** Like the real stores, asks the database only while abilities are missing. */
-  async #abilities(log: LogStore, options?: CallOptions): Promise<LogAbilities> {
-    const known = await log.abilities();
-    const isComplete = known.hasTableOrder && known.versionsPerKey !== "one";
-    return isComplete ? known : this.#call("abilities", options, () => log.abilities());
   }
 
   /** Only a commit with a fence is ordered by generations. The port promises no more. */

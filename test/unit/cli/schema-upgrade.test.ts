@@ -2,11 +2,14 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { lockRowName } from "../../../src/lease/row-name.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { createTables } from "../../../src/store/sqlite/schema.ts";
 import { checkStore } from "../../../src/cli/doctor/store.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
+import { expectCode } from "../../kit/errors.ts";
+import { start } from "../../kit/started.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 
@@ -25,26 +28,32 @@ const WITHOUT_SETTING = "DELETE FROM locktable";
 async function formatByDoctor(spec: string): Promise<string | undefined> {
   const question = { ...TABLES, spec, lockName: "a", leaseMs: null };
   const { findings } = await checkStore(question, systemRuntime());
-  return findings.find(({ check, ok }) => check === "log format" && ok)?.says;
+  const finding = findings.find(({ check }) => check === "log format");
+  return finding?.ok === false ? `failed: ${finding.says}` : finding?.says;
 }
 
 test("new tables have format 2, but a new lock table beside an existing log does not", async () => {
   expect(await formatByDoctor(await createFile())).toBe("2, with deletes, expiry and transactions");
   expect(await formatByDoctor(await createFile("DROP TABLE locktable"))).toBe(
-    "1, without deletes, expiry and transactions; the leader upgrades it when all members run this release",
+    "1; the first node that starts upgrades it",
   );
 });
 
-test("on tables of two clusters doctor names schema upgrade, which raises the format and can be repeated", async () => {
+test("on tables of two clusters a node and doctor name schema upgrade, which raises the format and can be repeated", async () => {
   const locks = `INSERT INTO locktable (name, token) VALUES ('${lockRowName("a")}', 1), ('${lockRowName("b")}', 1)`;
   const store = await createFile(WITHOUT_SETTING, locks);
-  expect(await formatByDoctor(store)).toEndWith("then run `hedgerow schema upgrade`");
+  expect(await formatByDoctor(store)).toMatch(/^failed: .* run `hedgerow schema upgrade`$/);
+  const startNode = () =>
+    start({ store, lockName: "a", address: "127.0.0.1:0", logger: silentLogger });
+  const { message } = await expectCode(startNode(), "store_failed");
+  expect(message).toMatch(/the cluster "b".* run `hedgerow schema upgrade`$/);
   const argv = ["schema", "upgrade", "--store", store];
   const stdout = `the log in ${store} has format 2\n`;
   expect(await cli(argv)).toEqual({ code: 0, stdout, stderr: "" });
   expect(await formatByDoctor(store)).toStartWith("2,");
   const again = await cli([...argv, "--json"]);
   expect(JSON.parse(again.stdout)).toEqual({ format: 2, noGoReaders: false });
+  await startNode();
 });
 
 test.each([
@@ -55,5 +64,5 @@ test.each([
   const stderr = `hedgerow schema upgrade: ${message}\n`;
   const result = await cli(["schema", "upgrade", "--store", store, flag]);
   expect(result).toEqual({ code: 2, stdout: "", stderr });
-  expect(await formatByDoctor(store)).toStartWith("1,");
+  expect(await formatByDoctor(store)).toStartWith("1;");
 });

@@ -27,7 +27,7 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
   };
   const committer = new Committer({
     store,
-    format: { versionsPerKey, backgroundRowsPerCommit: 2, forgetOrder: () => false },
+    format: { versionsPerKey, backgroundRowsPerCommit: 2 },
     leadership: { heldLease: () => ({ token: 1, fence: null }), invalidate() {} },
     clock,
     random: { id: () => "due" },

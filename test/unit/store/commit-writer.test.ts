@@ -4,7 +4,6 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { ConnectionLane } from "../../../src/store/postgres/connection/connection-lane.ts";
 import { CommitWriter } from "../../../src/store/postgres/keys/commit-writer.ts";
-import type { TableOrder } from "../../../src/store/postgres/schema/table-order.ts";
 import { qualifyTables } from "../../../src/store/postgres/schema/tables.ts";
 import { entry } from "../../contract/world.ts";
 import { commitOf } from "../../kit/append.ts";
@@ -30,10 +29,6 @@ function start() {
   const writer = new CommitWriter(
     { runtime: systemRuntime(), write } as unknown as ConnectionLane,
     qualifyTables({ lockTable: "locks", logTable: "log" }, null),
-    {
-      abilities: { hasTableOrder: true, versionsPerKey: "any" },
-      noticeLoss: async () => false,
-    } as unknown as TableOrder,
   );
   return { writer, endRaise: raised.resolve };
 }

@@ -81,7 +81,7 @@ export function withFence(
 }
 
 /** Whether all locks have their tokens. The row locks block takeovers until the commit ends. */
-export function fencesHold(tables: Tables, fences: readonly Fence[], bound: BoundValues): string {
+function fencesHold(tables: Tables, fences: readonly Fence[], bound: BoundValues): string {
   if (fences.length === 0) return "true";
   const names = bound.addColumn(fences, "text", ({ name }) => name);
   const tokens = bound.addColumn(fences, "bigint", ({ token }) => token);
@@ -89,6 +89,6 @@ export function fencesHold(tables: Tables, fences: readonly Fence[], bound: Boun
     FROM ${tables.lock} WHERE name = ANY (${names}) AND timeline = ${TIMELINE} ORDER BY name FOR KEY SHARE) AS held)`;
 }
 
-export function lastValidTime(validUntil: number): number {
+function lastValidTime(validUntil: number): number {
   return Math.min(validUntil, Number.MAX_SAFE_INTEGER);
 }

@@ -16,7 +16,6 @@ import { GuardedWriter, mayWaitAgain } from "../connection/guarded-writer.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { isDenied, isLockTimeout, isTableLockTimeout, isUntranslatable } from "../errors.ts";
 import { findOwnerProblem } from "../schema/object-owners.ts";
-import type { TableOrder } from "../schema/table-order.ts";
 import type { Tables } from "../schema/tables.ts";
 import { fenceValues } from "../sql.ts";
 import { BoundValues } from "./bound-values.ts";
@@ -32,8 +31,9 @@ import {
 import { conditionalCommit } from "./conditional-commit.ts";
 import { inboxCommit } from "./inbox-commit.ts";
 import { LockedRows } from "./locked-rows.ts";
-import { unorderedCommit } from "./unordered-commit.ts";
 import { unstorableTexts } from "./unstorable-texts.ts";
+
+export const ABILITIES: LogAbilities = { versionsPerKey: "any", backgroundRowsPerCommit: 64 };
 
 /** Runs commits, and finds the keys that caused the error if the server rejects one. */
 export class CommitWriter {
@@ -45,7 +45,6 @@ export class CommitWriter {
   constructor(
     private readonly lane: ConnectionLane,
     private readonly tables: Tables,
-    private readonly order: TableOrder,
   ) {
     this.leaders = new GuardedWriter(lane, tables);
     this.#direct = new GuardedWriter(lane, tables);
@@ -60,16 +59,11 @@ export class CommitWriter {
     const rest = timeLeft(this.lane.runtime.clock, options);
     const writer = fence === null ? this.#direct : this.leaders;
     let { shortcuts } = options;
+    checkCommit(commit, fence, ABILITIES);
     for (;;) {
-      const abilities = await this.#abilitiesFor(commit, rest());
-      checkCommit(commit, fence, abilities);
       const stillLocked = await this.#lockedRows.recheck(commit, rest());
       if (stillLocked !== null) return stillLocked;
-      // The other statement would leave queued calls in the inbox, and they would run again.
-      const isOrdered = abilities.hasTableOrder || commit.queuedCalls !== undefined;
-      const { text, values, outcomeOf } = isOrdered
-        ? this.#orderedStatement(commit, fence, shortcuts)
-        : unorderedCommit(this.tables, commit, fence);
+      const { text, values, outcomeOf } = this.#statementOf(commit, fence, shortcuts);
       try {
         const rows = await writer.writeOnce<Row>("commit", rest(), text, values);
         if (rows.length === 0) throw fencedError(fence?.name ?? "");
@@ -80,7 +74,6 @@ export class CommitWriter {
           continue;
         }
         if (isUntranslatable(error)) return this.#unstorableOutcome(commit, error, rest);
-        if (abilities.hasTableOrder && (await this.order.noticeLoss(error, rest()))) continue;
         if (isDenied(error)) throw await this.#explainDenial(error, rest());
         if (!isLockTimeout(error)) throw error;
         if (!isTableLockTimeout(error)) {
@@ -109,7 +102,7 @@ export class CommitWriter {
   }
 
   /** A lookup must not miss an abandoned commit that may still take effect, so it comes along only if there is none. */
-  #orderedStatement(
+  #statementOf(
     commit: Commit,
     fence: Fence | null,
     shortcuts: CommitShortcuts | undefined,
@@ -121,15 +114,6 @@ export class CommitWriter {
     return lookup === null
       ? orderedCommit(this.tables, commit, fence, false)
       : conditionalCommit(this.tables, commit, fence, lookup, shortcuts.parts());
-  }
-
-  /** Reads the database only for a commit that needs an order which this store has not seen yet. */
-  async #abilitiesFor({ rows, expected }: Commit, options: CallOptions): Promise<LogAbilities> {
-    const { abilities } = this.order;
-    if (abilities.hasTableOrder) return abilities;
-    const keys = new Set(rows.map(({ key }) => key));
-    const needsOrder = keys.size < rows.length || expected.some(({ key }) => !keys.has(key));
-    return needsOrder ? this.order.readAbilities(options) : abilities;
   }
 
   /** The outcome of a commit with a text that the database's encoding lacks. */
@@ -161,7 +145,7 @@ function tableLockedError(): HedgerowError {
   return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
-/** The commit on tables with an order. `confirmsRefusal`: whether a refusal also waits for synchronous replicas. */
+/** The plain commit. `confirmsRefusal`: whether a refusal also waits for synchronous replicas. */
 export function orderedCommit(
   tables: Tables,
   commit: Commit,

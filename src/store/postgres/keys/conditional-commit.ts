@@ -1,7 +1,7 @@
 import type { Commit, CommitOutcome, CommitPart, Fence, Lookup } from "../../ports.ts";
 import type { Row } from "../connection/connection.ts";
 import type { Tables } from "../schema/tables.ts";
-import { fenceValues, isNewest, logTime } from "../sql.ts";
+import { fenceValues, isNewest } from "../sql.ts";
 import { BoundValues } from "./bound-values.ts";
 import {
   callCommit,
@@ -48,7 +48,7 @@ export function conditionalCommit(
     parts === null ? commitAll(tables, commit, bound) : commitParts(tables, commit, parts, bound);
   const body = `, ${before}
     done AS MATERIALIZED (SELECT coalesce(${time}, ${UNCONFIRMED_REFUSAL}) AS time, ${omitted} AS omitted FROM fence),
-    found AS MATERIALIZED (${selectLookup(tables, logTime(tables), lookup, bound)})
+    found AS MATERIALIZED (${selectLookup(tables, lookup, bound)})
     SELECT 'commit' AS list, 0 AS n, time AS number, omitted AS id, NULL AS leader, NULL AS value FROM done
     UNION ALL SELECT * FROM found WHERE CASE WHEN (SELECT time IS NULL OR omitted IS NOT NULL FROM done)
       THEN (SELECT sum(${ROW_BYTES} + coalesce(octet_length(id) + octet_length(leader), 0)

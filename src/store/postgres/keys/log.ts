@@ -3,7 +3,7 @@ import { checkCount, checkLookup, checkPrefixRead, checkTrim } from "../../argum
 import { checkKey } from "../../../limits.ts";
 import type { LogStore } from "../../ports.ts";
 import { LAST_MICROS, readRange } from "../../store-rules.ts";
-import { CommitWriter } from "./commit-writer.ts";
+import { ABILITIES, CommitWriter } from "./commit-writer.ts";
 import { LaterVersionsReader } from "./later-versions-reader.ts";
 import { lookUp } from "./look-up.ts";
 import { entryOf, NewestReader, type Version } from "./newest-reader.ts";
@@ -14,11 +14,11 @@ import {
   fenceValues,
   keyHash,
   keysAfter,
+  logTime,
   NO_KEY,
   selectNewest,
   sortKey,
 } from "../sql.ts";
-import type { TableOrder } from "../schema/table-order.ts";
 import type { Tables } from "../schema/tables.ts";
 import { eraseStatement, trimStatement } from "./trim-statement.ts";
 
@@ -40,24 +40,20 @@ export function selectVersions(tables: Tables, order: "ASC" | "DESC", condition 
     ORDER BY timestamp ${order} LIMIT (SELECT $2::bigint)`;
 }
 
-export function postgresLog(
-  { reads, writes }: LogLanes,
-  tables: Tables,
-  order: TableOrder,
-): LogStore {
+export function postgresLog({ reads, writes }: LogLanes, tables: Tables): LogStore {
   const { clock } = writes.runtime;
   const newestReader = new NewestReader(reads, tables);
   const smallReader = new NewestReader(reads, tables, true);
   const selectLater = selectVersions(tables, "ASC", "timestamp > $3::bigint");
   const laterReader = new LaterVersionsReader(reads, tables, selectLater);
-  const commits = new CommitWriter(writes, tables, order);
+  const commits = new CommitWriter(writes, tables);
   const prefixReader = new PrefixReader(reads, tables);
 
   return {
-    abilities: (options = {}) => order.readAbilities(options),
+    abilities: async () => ABILITIES,
 
     async time(options = {}) {
-      const [row] = await reads.read("time", options, `SELECT ${order.time} AS micros`);
+      const [row] = await reads.read("time", options, `SELECT ${logTime(tables)} AS micros`);
       return Number(row?.micros);
     },
 
@@ -74,24 +70,20 @@ export function postgresLog(
       checkLookup(lookup);
       const rest = timeLeft(clock, options);
       if (options.ignoresAbandonedCommits !== true) await commits.settle("look up", rest);
-      return lookUp(reads, tables, order.time, lookup, rest());
+      return lookUp(reads, tables, lookup, rest());
     },
 
-    end: (options = {}) => order.require("read the end", options, (rest) => prefixReader.end(rest)),
+    end: (options = {}) => prefixReader.end(options),
 
     async changes(prefix, after, size, options = {}) {
       checkPrefixRead(prefix, after, size);
-      return order.require("read changes", options, (rest) =>
-        prefixReader.changes(prefix, after, size, rest),
-      );
+      return prefixReader.changes(prefix, after, size, options);
     },
 
     async newest(prefix, at, start, size, options = {}) {
       checkPrefixRead(prefix, at ?? 0, size);
       if (start !== null) checkKey(start);
-      return order.require("list a prefix", options, (rest) =>
-        prefixReader.newest(prefix, at, start, size, rest),
-      );
+      return prefixReader.newest(prefix, at, start, size, options);
     },
 
     async read(key, limit, options = {}) {

@@ -3,7 +3,7 @@ import { timeLeft } from "../../calls.ts";
 import type { Lookup, LookupResult, StoredEntry, VersionHead } from "../../ports.ts";
 import { isUntranslatable } from "../errors.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
-import { keyHash, selectNewest, selectVersion, TIMELINE } from "../sql.ts";
+import { keyHash, logTime, selectNewest, selectVersion, TIMELINE } from "../sql.ts";
 import type { Tables } from "../schema/tables.ts";
 import { BoundValues } from "./bound-values.ts";
 import { unstorableTexts } from "./unstorable-texts.ts";
@@ -20,18 +20,17 @@ export interface FoundRow {
   readonly value: string;
 }
 
-/** Reads versions and tokens in one statement. `time`: the log's time as SQL. */
+/** Reads versions and tokens in one statement. */
 export async function lookUp(
   lane: ConnectionLane,
   tables: Tables,
-  time: string,
   lookup: Lookup,
   options: CallOptions,
 ): Promise<LookupResult> {
   const rest = timeLeft(lane.runtime.clock, options);
   const read = (stored?: (text: string) => string | null) => {
     const bound = new BoundValues();
-    const text = selectLookup(tables, time, lookup, bound, stored);
+    const text = selectLookup(tables, lookup, bound, stored);
     return lane.read<FoundRow>("look up", rest(), text, bound.values);
   };
   const rows = await read().catch(async (error: unknown) => {
@@ -47,7 +46,6 @@ export async function lookUp(
 /** Selects a lookup's rows, of which one always has the time. `stored` replaces the ids and the names of locks. */
 export function selectLookup(
   tables: Tables,
-  time: string,
   { keys, ids, locks }: Lookup,
   bound: BoundValues,
   stored: (text: string) => string | null = (text) => text,
@@ -63,7 +61,7 @@ export function selectLookup(
         LATERAL (${selectVersion(tables, "a.id", "a.hash")}) AS v
     UNION ALL SELECT 'tokens', n::int, l.token, NULL, NULL, NULL FROM unnest(${names}) WITH ORDINALITY AS a (name, n),
       LATERAL (SELECT token FROM ${tables.lock} AS l WHERE l.name = a.name AND timeline = ${TIMELINE} LIMIT 1) AS l
-    UNION ALL SELECT 'time', 1, ${time}, NULL, NULL, NULL`;
+    UNION ALL SELECT 'time', 1, ${logTime(tables)}, NULL, NULL, NULL`;
 }
 
 export function lookupResult(

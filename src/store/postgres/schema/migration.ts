@@ -16,7 +16,7 @@ import {
 } from "./order-ddl.ts";
 import type { ConnectionLane } from "../connection/connection-lane.ts";
 import { MICROS, quoteText } from "../sql.ts";
-import { APPLY_AS_OWNER, type OrderState, readOrderState } from "./table-order.ts";
+import { findObstacle, type OrderState, readOrderState } from "./order-state.ts";
 import type { Tables } from "./tables.ts";
 
 const WHAT = "migrate the log table";
@@ -28,7 +28,7 @@ const SILENT_ATTEMPTS = 6;
 const CLAIM_MICROS = 2_000_000;
 
 /**
- * Adds the order to a log table of the older releases up to 0.1.0, without blocking writes. The catalog
+ * Adds the order to a log table that 0.1.0 has created, without blocking writes. The catalog
  * shows the next step, so any process can continue an interrupted migration.
  */
 export class Migration {
@@ -55,10 +55,7 @@ export class Migration {
     for (let isFirst = true; ; isFirst = false) {
       const state = await readOrderState(this.lane, this.tables, rest());
       if (state.isComplete) return !isFirst;
-      if (!state.mayMigrate) {
-        const problem = `this user cannot migrate ${this.tables.logName}, since it does not own the tables or lacks CREATE on their schema`;
-        throw setupError(problem, APPLY_AS_OWNER);
-      }
+      checkMayMigrate(this.tables, state);
       const obstacle = await this.#advance(state, rest).then(
         (hasAdvanced) => (hasAdvanced ? null : otherBuildError()),
         (error: unknown) => {
@@ -93,9 +90,11 @@ export class Migration {
           ];
     const block = `DO $hedgerow$ BEGIN ${steps.join(";\n")}; END $hedgerow$`;
     await lane.runScript(WHAT, rest(), schemaTransaction([block]));
-    if (index === "invalid" || (await readOrderState(lane, tables, rest())).isComplete) return true;
-    const functions = `${tables.tick} and ${tables.commit}`;
-    throw setupError(`${WHAT}: this user cannot call ${functions}`, "grant it EXECUTE on them");
+    if (index === "invalid" || (await readOrderState(lane, tables, rest())).hasObjects) return true;
+    throw setupError(
+      `${WHAT}: its functions or its trigger are still missing`,
+      "run hedgerow doctor",
+    );
   }
 
   /** Claims the build first, since two builds on one table end in a deadlock. A pooler keeps no session's lock. */
@@ -123,6 +122,12 @@ export class Migration {
       "run hedgerow schema apply without a pooler",
     );
   }
+}
+
+/** Throws `store_failed` if this user cannot complete the migration. */
+export function checkMayMigrate(tables: Tables, state: OrderState): void {
+  const obstacle = findObstacle(tables, state);
+  if (obstacle !== null) throw setupError(obstacle.problem, obstacle.fix);
 }
 
 function otherBuildError(): HedgerowError {

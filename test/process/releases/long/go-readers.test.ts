@@ -1,4 +1,4 @@
-// The log's format on the tables of Go's hedge: "The log's format" in src/keys/DESIGN.md.
+// The log's format on the tables of Go's hedge: "Marks and the format" in src/keys/DESIGN.md.
 import { expect, test } from "bun:test";
 import { atEnd } from "../../../kit/at-end.ts";
 import { LAST_RELEASE } from "../../../kit/released.ts";

@@ -18,10 +18,9 @@ const ROUND_MS = 11_000;
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));
 
-function startOn(hasTableOrder: boolean, retention: Partial<Retention> | null): SimulatedNode {
+function start(retention: Partial<Retention> | null): SimulatedNode {
   const kept = retention && { keepVersions: 1, keepAgeMs: null, ...retention };
   story = new Story({ configure: () => ({ retention: kept }) });
-  if (!hasTableOrder) story.cluster.database.setAbilities({ hasTableOrder, versionsPerKey: "one" });
   story.recordTrace();
   return story.settledLeader();
 }
@@ -41,9 +40,7 @@ const put = (node: SimulatedNode, id: string, key = "key") =>
 
 const ids = (key = "key"): string[] => story.value(database().read(key, -1)).map(({ id }) => id);
 
-describe.each([true, false])("the table has one order: %p", (hasTableOrder) => {
-  const start = (retention: Partial<Retention> | null) => startOn(hasTableOrder, retention);
-
+describe("the cleaning of old versions", () => {
   test("by default no version is deleted, and no store call is made for it", () => {
     const leader = start(null);
     for (const id of ["a", "b", "c"]) put(leader, id);
@@ -112,12 +109,8 @@ describe.each([true, false])("the table has one order: %p", (hasTableOrder) => {
       story.pass(10);
       least.add(ids().length);
     }
-    // Rounds grow from 16. The cursor takes 200 versions at a time. Without it the store's limit of 250 applies.
-    expect([...least]).toEqual(
-      hasTableOrder
-        ? [1_001, 985, 921, 802, 602, 402, 202, 2, 1]
-        : [1_001, 985, 921, 671, 421, 171, 1],
-    );
+    // Rounds grow from 16. The cursor takes 200 versions at a time.
+    expect([...least]).toEqual([1_001, 985, 921, 802, 602, 402, 202, 2, 1]);
   });
 
   test("a former leader deletes nothing, since the transaction checks its token", () => {
@@ -246,17 +239,6 @@ describe.each([true, false])("the table has one order: %p", (hasTableOrder) => {
     story.pass(100);
     expect(oldest.values).toEqual(["c"]);
   });
-});
-
-test("a table that gets its order during a term is cleaned on, and its keys expire", () => {
-  const leader = startOn(false, { keepVersions: 1 });
-  for (const id of ["a", "b"]) put(leader, id);
-  story.cluster.database.setAbilities({ hasTableOrder: true, versionsPerKey: "any" });
-  story.pass(10_000);
-  story.value(leader.core.log.put("short", "a", { ttl: "1s" }));
-  story.pass(2 * MINUTE_MS);
-  expect(ids()).toEqual(["b"]);
-  expect(story.value(leader.core.log.get("short"))).toEqual([]);
 });
 
 test("cleaning that falls a minute behind warns, and shows its backlog", () => {

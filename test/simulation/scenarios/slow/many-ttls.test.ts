@@ -30,7 +30,7 @@ class CountingStory extends LifetimeStory {
     super({ ttlScheduleBytes: SCHEDULE_BYTES }, { nodes, leaseMs: LONG_LEASE_MS, store });
     this.reads = reads;
     const { database } = this.cluster;
-    database.setAbilities({ hasTableOrder: true, versionsPerKey: "any", scansForChanges });
+    database.setAbilities({ versionsPerKey: "any", scansForChanges });
     const endsAt = new Map<string, number>();
     const record = ({ key, leader, timestamp }: StoredEntry) => {
       const mark = markOf(leader);

@@ -228,7 +228,7 @@ test("a lookup fails amid 3,000 due keys: all are purged, and in few commits unl
   });
   const store = (store: Store) => ({ ...store, log: store.log && countCalls(store.log) });
   story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS, store });
-  story.cluster.database.setAbilities({ hasTableOrder: true, versionsPerKey: "any" });
+  story.cluster.database.setAbilities({ versionsPerKey: "any" });
   story.putMany(story.settledLeader(), 3_000, () => ttl);
   story.pass(TTL_MS + 3_000);
   expect(story.marked("purged")).toBe(3_000);
@@ -248,7 +248,6 @@ test("1,000 keys are due at once: no commit exceeds the store's rows for backgro
   const store = (store: Store) => ({ ...store, log: store.log && countRows(store.log) });
   story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS, store });
   story.cluster.database.setAbilities({
-    hasTableOrder: true,
     versionsPerKey: "any",
     backgroundRowsPerCommit: 100,
   });

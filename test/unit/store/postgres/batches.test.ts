@@ -11,7 +11,6 @@ import { atEnd } from "../../../kit/at-end.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { start } from "../../../kit/started.ts";
-import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -98,40 +97,33 @@ describeWithPostgres("a row that a stranger has locked", () => {
     await stuck;
   });
 
-  test.each(["migrated", "unmigrated"])(
-    "on %s tables a commit names the locked keys and fences alone, and writes nothing",
-    async (kind) => {
-      const server = await sharedPostgres();
-      if (kind === "unmigrated") await server.sql(releasedTables(`${kind}_locks`, `${kind}_log`));
-      const store = await openTables(kind, server);
-      const fences = [await takeFence(store, "free"), await takeFence(store, "stuck")];
-      const rows = (id: string) => ["a", "b", "c"].map((key) => entry(key, id, "v"));
-      await append(store.log, rows("1"));
-      const lockedIn = async (commit: Commit) => {
-        const outcome = await store.log.commit(commit, null);
-        if (outcome.kind !== "failed") return outcome.kind;
-        return [...outcome.errors, ...(outcome.fenceErrors ?? [])].map(
-          ([name, { code }]) => `${name} ${code}`,
-        );
-      };
-      const commit = commitOf(rows("2"), { fences });
-      for (const [table, row, name] of [
-        ["log_keys", "key", "b"],
-        ["locks", "name", "stuck"],
-      ]) {
-        const unlock = await lockRows(
-          server,
-          `SELECT FROM ${kind}_${table} WHERE ${row} = '${name}'`,
-        );
-        expect([await lockedIn(commit), await lockedIn(commit)].flat()).toEqual(
-          Array(2).fill(`${name} unavailable`),
-        );
-        await unlock();
-      }
-      expect(await store.log.read("a", -1)).toHaveLength(1);
-      expect(await lockedIn(commit)).toBe("committed");
-    },
-  );
+  test("a commit names the locked keys and fences alone, and writes nothing", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("named", server);
+    const fences = [await takeFence(store, "free"), await takeFence(store, "stuck")];
+    const rows = (id: string) => ["a", "b", "c"].map((key) => entry(key, id, "v"));
+    await append(store.log, rows("1"));
+    const lockedIn = async (commit: Commit) => {
+      const outcome = await store.log.commit(commit, null);
+      if (outcome.kind !== "failed") return outcome.kind;
+      return [...outcome.errors, ...(outcome.fenceErrors ?? [])].map(
+        ([name, { code }]) => `${name} ${code}`,
+      );
+    };
+    const commit = commitOf(rows("2"), { fences });
+    for (const [table, row, name] of [
+      ["log_keys", "key", "b"],
+      ["locks", "name", "stuck"],
+    ]) {
+      const unlock = await lockRows(server, `SELECT FROM named_${table} WHERE ${row} = '${name}'`);
+      expect([await lockedIn(commit), await lockedIn(commit)].flat()).toEqual(
+        Array(2).fill(`${name} unavailable`),
+      );
+      await unlock();
+    }
+    expect(await store.log.read("a", -1)).toHaveLength(1);
+    expect(await lockedIn(commit)).toBe("committed");
+  });
 
   test("a fence's row: only the puts with that fence wait, and a direct put waits for its key", async () => {
     const server = await sharedPostgres();

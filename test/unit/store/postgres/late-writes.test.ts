@@ -7,7 +7,6 @@ import { entry, type FullStore, takeFence, WRITER } from "../../../contract/worl
 import { start } from "../../../kit/started.ts";
 import { LateRelay } from "../../../kit/postgres/late-relay.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
-import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -164,47 +163,43 @@ describeWithPostgres("an abandoned statement that reaches PostgreSQL late", () =
 });
 
 describeWithPostgres("a commit that no synchronous replica has confirmed", () => {
-  test.each(["migrated", "unmigrated"])(
-    "on %s tables is not acknowledged by its repetition, until the replica has it",
-    async (kind) => {
-      await using primary = await PostgresServer.start();
-      if (kind === "unmigrated") await primary.sql(releasedTables("w3_locks", "w3_log"));
-      await using replica = await PostgresServer.replica(primary);
-      await primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'");
-      await primary.sql("SELECT pg_reload_conf()");
-      const count = async (rows: string) => (await primary.sql(`SELECT FROM ${rows}`)).length;
-      await until(
-        "the replica is synchronous",
-        async () => (await count("pg_stat_replication WHERE sync_state = 'sync'")) > 0,
-      );
-      const [first, second] = [
-        await openTables("w3", primary),
-        await openTables("w3", primary, replica),
-      ];
-      const put = ({ log }: FullStore, id: string, timeoutMs = 20_000) =>
-        log.commit(commitOf([entry("k", id, "v")]), null, { timeoutMs });
-      await put(first, "1");
-      await put(second, "2");
-      await replica.stop();
-      const waiting = expectCode(put(first, "3"), "outcome_unknown");
-      await until(
-        "the commit waits",
-        async () => (await count("pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0,
-      );
-      await primary.stop("SIGINT");
-      await waiting;
-      await primary.restart();
-      expect(await second.log.read("k", 0)).toMatchObject([{ id: "3" }]); // PostgreSQL's own limit
-      // The log acknowledges a repetition after a commit without rows.
-      const confirm = (timeoutMs: number) => second.log.commit(commitOf([]), null, { timeoutMs });
-      await expect(confirm(1_000)).rejects.toMatchObject({
-        code: expect.stringMatching(/^(outcome_unknown|unavailable)$/),
-      });
-      await replica.restart();
-      expect(await confirm(20_000)).toMatchObject({ kind: "committed" });
-      await primary.stop();
-      await replica.promote();
-      expect(await replica.sql("SELECT FROM w3_log WHERE id = '3'")).toHaveLength(1);
-    },
-  );
+  test("is not acknowledged by its repetition, until the replica has it", async () => {
+    await using primary = await PostgresServer.start();
+    await using replica = await PostgresServer.replica(primary);
+    await primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'");
+    await primary.sql("SELECT pg_reload_conf()");
+    const count = async (rows: string) => (await primary.sql(`SELECT FROM ${rows}`)).length;
+    await until(
+      "the replica is synchronous",
+      async () => (await count("pg_stat_replication WHERE sync_state = 'sync'")) > 0,
+    );
+    const [first, second] = [
+      await openTables("w3", primary),
+      await openTables("w3", primary, replica),
+    ];
+    const put = ({ log }: FullStore, id: string, timeoutMs = 20_000) =>
+      log.commit(commitOf([entry("k", id, "v")]), null, { timeoutMs });
+    await put(first, "1");
+    await put(second, "2");
+    await replica.stop();
+    const waiting = expectCode(put(first, "3"), "outcome_unknown");
+    await until(
+      "the commit waits",
+      async () => (await count("pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0,
+    );
+    await primary.stop("SIGINT");
+    await waiting;
+    await primary.restart();
+    expect(await second.log.read("k", 0)).toMatchObject([{ id: "3" }]); // PostgreSQL's own limit
+    // The log acknowledges a repetition after a commit without rows.
+    const confirm = (timeoutMs: number) => second.log.commit(commitOf([]), null, { timeoutMs });
+    await expect(confirm(1_000)).rejects.toMatchObject({
+      code: expect.stringMatching(/^(outcome_unknown|unavailable)$/),
+    });
+    await replica.restart();
+    expect(await confirm(20_000)).toMatchObject({ kind: "committed" });
+    await primary.stop();
+    await replica.promote();
+    expect(await replica.sql("SELECT FROM w3_log WHERE id = '3'")).toHaveLength(1);
+  });
 });

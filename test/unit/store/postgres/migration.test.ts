@@ -1,7 +1,5 @@
 import { describe, expect, test } from "bun:test";
 import type { Finding } from "../../../../src/observe/finding.ts";
-import { silentLogger } from "../../../../src/observe/logger.ts";
-import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { readFormatSetting } from "../../../../src/store/format-setting.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
 import { append } from "../../../kit/append.ts";
@@ -15,9 +13,8 @@ import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { releasedAppend } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
-import { start } from "../../../kit/started.ts";
-import { failureOf, until } from "../../../kit/wait.ts";
-import { ChangeReader, openAt, ReleasedDatabase, runLoops, untilOrdered } from "./released-kit.ts";
+import { failureOf } from "../../../kit/wait.ts";
+import { ChangeReader, openAt, openMigrated, ReleasedDatabase, runLoops } from "./released-kit.ts";
 
 const ROWS = LONG ? 200_000 : 5_000;
 const TIMEOUT_MS = LONG ? 600_000 : 120_000;
@@ -36,27 +33,18 @@ const apply = (url: string) => cli(["schema", "apply", "--store", url]);
 async function doctorSays(url: string): Promise<string | undefined> {
   const { stdout } = await cli(["doctor", "--store", url, ...ANY_PORTS, "--json"]);
   const findings: Finding[] = JSON.parse(stdout);
-  // No socket leads to the node of `startLoad`.
-  expect(findings.filter(({ ok, says }) => !ok && !says.includes("a:1"))).toEqual([]);
+  expect(findings.filter(({ ok, check }) => !ok && check !== "migration")).toEqual([]);
   return findings.find(({ check }) => check === "migration")?.says;
 }
 
-/** Puts through a node that cannot migrate, and by the released statement. A failed put fails the loops. */
+/** Puts as a release does that runs on unmigrated tables. A failed put fails the loops. */
 async function startLoad(database: ReleasedDatabase) {
-  const store = database.url(database.user);
-  const node = await start({
-    store,
-    network: memoryNetwork(),
-    address: "a:1",
-    logger: silentLogger,
-  });
-  const old = database.connect(database.user);
+  const clients = [1, 2, 3].map(() => database.connect(database.user));
   let [puts, longestMs] = [0, 0];
-  const loops = runLoops(9, async (loop, n) => {
+  const loops = runLoops(clients.length, async (loop, n) => {
     const [key, id] = [`new/${loop}/${n % 50}`, `${n}`];
     const startedAt = performance.now();
-    if (loop > 0) await node.put(key, "v", { id, directWrite: loop === 1 });
-    else await old.unsafe(releasedAppend("logtable"), [[key], [id], ["v"], [null]]);
+    await clients[loop]?.unsafe(releasedAppend("logtable"), [[key], [id], ["v"], [null]]);
     longestMs = Math.max(longestMs, performance.now() - startedAt);
     puts++;
     await Bun.sleep(2);
@@ -84,12 +72,10 @@ describeWithPostgres("the migration of a released log table", () => {
       const database = await released(ROWS);
       const load = await startLoad(database);
       const warnings: string[] = [];
-      const options = { migrates: true, warnings };
       const stores = await Promise.all(
-        [1, 2, 3].map(() => openAt(database.url(database.owner), options)),
+        [1, 2, 3].map(() => openMigrated(database.url(database.owner), warnings)),
       );
       const store = stores[0] as FullStore;
-      await untilOrdered(store, TIMEOUT_MS);
       await load.check(store);
       expect(warnings.filter((line) => line.includes("migrate"))).toEqual([]);
       const { entries } = await store.log.changes("old/", ROWS - 2, { count: 10, bytes: 1e6 });
@@ -118,7 +104,7 @@ describeWithPostgres("the migration of a released log table", () => {
       };
       const beforeBuild = "LOCK logtable IN SHARE UPDATE EXCLUSIVE MODE";
       expect(await killAt(waitsFor("ShareUpdateExclusive"), beforeBuild)).toContain(
-        "is not migrated, so",
+        "is not migrated: start a node",
       );
       expect(await killAt(BUILDS, OLD_SNAPSHOT)).toContain("was interrupted");
       expect(await killAt(waitsFor("AccessExclusive"), "TABLE logtable LIMIT 0")).toContain(
@@ -128,29 +114,26 @@ describeWithPostgres("the migration of a released log table", () => {
       expect(await killAt(waitsFor("ShareRowExclusive"), beforeTrigger)).toContain(
         "lacks the trigger",
       );
-      const store = await openAt(url, { migrates: true });
-      await untilOrdered(store, TIMEOUT_MS);
+      const store = await openMigrated(url);
       await load.check(store);
       expect(await doctorSays(url)).toBe("the log table has its order");
     },
     TIMEOUT_MS,
   );
 
-  test("without rights a node warns and writes on, and gains the order after schema apply", async () => {
+  test("without rights a node fails with the owner's command, and starts after it", async () => {
     const database = await released();
     const url = database.url(database.user);
-    const warnings: string[] = [];
-    const { log, settings } = await openAt(url, { migrates: true, warnings });
-    await until("it warns", () => warnings.some((line) => line.includes("schema apply")));
-    await append(log, [entry("k", "1", "v")]);
-    expect((await expectCode(log.end(), "not_supported")).message).toContain("schema apply");
-    expect(await doctorSays(url)).toMatch(/^warning: .* as the tables' owner$/);
+    const refusal = await expectCode(openMigrated(url), "store_failed");
+    expect(refusal.message).toEndWith("run hedgerow schema apply as the tables' owner");
+    expect(await doctorSays(url)).toBe(refusal.message);
     expect(await apply(url)).toMatchObject({ code: 1, stderr: expect.stringContaining("owner") });
 
     expect(await apply(database.url())).toMatchObject({
       stdout: expect.stringMatching(/^added order of logtable\nchanged postgres:\S+\n$/),
     });
     expect((await apply(database.url())).stdout).toStartWith("nothing is missing");
+    const { log, settings } = await openMigrated(url);
     const [first, second] = await append(log, [entry("k", "2", "v"), entry("k", "3", "v")]);
     expect(second).toBe((first as number) + 1);
     expect(await log.end()).toBe(second as number);
@@ -160,11 +143,20 @@ describeWithPostgres("the migration of a released log table", () => {
     expect([...(await database.sql(owners))]).toEqual([{ name: database.owner }]);
   });
 
+  test("a node that may not call the functions fails with the grant", async () => {
+    const database = await released();
+    await apply(database.url());
+    await database.sql("REVOKE EXECUTE ON FUNCTION logtable_commit FROM PUBLIC");
+    const refusal = await expectCode(openMigrated(database.url(database.user)), "store_failed");
+    expect(refusal.message).toEndWith("grant it EXECUTE on them");
+  });
+
   test("a node starts on migrated tables though the server hides its locks", async () => {
     const database = await released();
     await apply(database.url());
     await database.sql("REVOKE ALL ON pg_locks, pg_stat_progress_create_index FROM PUBLIC");
-    await untilOrdered(await openAt(database.url(database.user), { migrates: true }));
+    const store = await openAt(database.url(database.user), { migrates: true });
+    expect(store.migrate).toBeUndefined();
   });
 
   test("a user's short statement_timeout does not end the build", async () => {
@@ -237,29 +229,21 @@ describeWithPostgres("the migration of a released log table", () => {
     await apply(database.url());
     await database.sql(`ALTER SCHEMA public RENAME TO "it's ours"`);
     const url = `${database.url(database.owner)}?schema=it's%20ours`;
-    const store = await openAt(url, { migrates: true });
-    await untilOrdered(store);
+    const store = await openMigrated(url);
     await append(store.log, [entry("k", "1", "v")]);
   });
 
   describe.skipIf(!hasPgBouncer)("behind PgBouncer", () => {
-    test("if lock_timeout ends the build, a node names the setting and does not build again at once", async () => {
+    test("if lock_timeout ends the build, a node fails and names the setting", async () => {
       const database = await released();
       await database.sql(`ALTER DATABASE ${database.name} SET lock_timeout = 200`);
       await using pooler = await PgBouncer.start(database.server, { database: database.name });
       await database.hold(OLD_SNAPSHOT);
-      const warnings: string[] = [];
-      await openAt(database.url("postgres", pooler), { migrates: true, warnings });
-      const builds = new Set<unknown>();
-      const client = database.connect();
-      const countBuilds = async () => {
-        const [{ oid }] = await client.unsafe("SELECT to_regclass('logtable_order')::oid");
-        return (oid === null ? builds : builds.add(oid)).size;
-      };
-      const isNamed = () => warnings.some((line) => line.includes("lock_timeout"));
-      await until("it warns or builds again", async () => (await countBuilds()) > 1 || isNamed());
-      await Bun.sleep(1_500); // longer than the first pause after other failures
-      expect([await countBuilds(), isNamed()]).toEqual([1, true]);
+      const failure = await expectCode(
+        openMigrated(database.url("postgres", pooler)),
+        "store_failed",
+      );
+      expect(failure.message).toContain("lock_timeout");
     });
 
     test(
@@ -268,49 +252,53 @@ describeWithPostgres("the migration of a released log table", () => {
         const database = await released(ROWS);
         await using pooler = await PgBouncer.start(database.server, { database: database.name });
         const load = await startLoad(database);
-        const store = await openAt(database.url("postgres", pooler), { migrates: true });
-        await untilOrdered(store, TIMEOUT_MS);
+        const store = await openMigrated(database.url("postgres", pooler));
         await load.check(store);
       },
       TIMEOUT_MS,
     );
   });
 
-  test("interrupted by a promotion, it goes on at the new primary", async () => {
+  test("a node that must create the cluster's authority migrates the table first", async () => {
+    const database = await released();
+    const { log } = await openAt(database.url(database.owner), { migrates: true });
+    expect(await log.time()).toBeWithin((Date.now() - 60_000) * 1e3, (Date.now() + 1) * 1e3);
+    expect(await doctorSays(database.url(database.owner))).toContain("is not migrated");
+    const [timestamp] = await append(log, [entry("k", "1", "v")]);
+    expect(await log.end()).toBe(timestamp as number);
+  });
+
+  test("interrupted by a promotion, the next start completes it at the new primary", async () => {
     await using primary = await PostgresServer.start();
     const database = await ReleasedDatabase.create(primary, 10);
     await using replica = await PostgresServer.replica(primary);
     await database.hold(OLD_SNAPSHOT);
-    const store = await openAt(database.url(database.owner, primary, replica), { migrates: true });
+    const url = database.url(database.owner, primary, replica);
+    const interrupted = Promise.allSettled([openMigrated(url)]);
     await database.backendThat(BUILDS);
     await primary.stop("SIGINT");
     await replica.promote();
-    await untilOrdered(store);
-    const [timestamp] = await append(store.log, [entry("k", "1", "v")]);
-    expect(await store.log.end()).toBe(timestamp as number);
+    await interrupted;
+    const { log } = await openMigrated(url);
+    const [timestamp] = await append(log, [entry("k", "1", "v")]);
+    expect(await log.end()).toBe(timestamp as number);
   });
 
-  test("lost in a promotion, nodes write on, and one with rights repeats it", async () => {
+  test("lost in a promotion, commits name schema apply, and go on after it", async () => {
     await using primary = await PostgresServer.start();
     const database = await ReleasedDatabase.create(primary, 10);
     await using replica = await PostgresServer.replica(primary);
     await replica.stop("SIGINT");
-    await apply(database.url()); // a node's own migration might still run at the promotion
-    const owner = await openAt(database.url(database.owner, primary, replica), { migrates: true });
-    const user = await openAt(database.url(database.user, primary, replica));
-    await untilOrdered(user);
-    await untilOrdered(owner);
+    await apply(database.url());
+    const store = await openMigrated(database.url(database.user, primary, replica));
     await primary.stop();
     await replica.restart();
     await replica.promote();
-    await user.ping();
-    await append(user.log, [entry("k", "1", "v")]);
-    await expectCode(user.log.end(), "not_supported");
-    await owner.ping();
-    await append(owner.log, [entry("k", "2", "v")]);
-    await untilOrdered(user);
-    const reader = new ChangeReader(user.log, "k");
-    await reader.read();
-    expect(reader.entries).toMatchObject([{ id: "1" }, { id: "2" }]);
+    await store.ping();
+    const put = () => append(store.log, [entry("k", "1", "v")]);
+    expect((await expectCode(put(), "store_failed")).message).toContain("schema apply");
+    expect((await apply(database.url(database.owner, replica))).code).toBe(0);
+    const [timestamp] = await put();
+    expect(await store.log.end()).toBe(timestamp as number);
   });
 });

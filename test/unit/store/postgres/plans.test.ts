@@ -3,7 +3,6 @@ import { keyHash } from "../../../../src/store/postgres/sql.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { append, commitOf } from "../../../kit/append.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
-import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -29,7 +28,6 @@ async function callAll({ log }: FullStore, key: string, id: string): Promise<voi
   await log.keys({ from: key }, 1);
   await log.trim([{ key, before: VERSIONS }], 1, PAGE / 2, null);
   await log.trim([{ key, before: VERSIONS }], 0, PAGE / 10, null);
-  if (!(await log.abilities()).hasTableOrder) return;
   await log.newest(key, VERSIONS / 2, null, { count: PAGE, bytes: 1e6 });
   await log.changes(key, await log.end(), { count: PAGE, bytes: 1e6 });
   await log.changes(key, 10, { count: PAGE / 10, bytes: 1e6 }); // a reader that is far behind
@@ -60,7 +58,7 @@ async function countRowsRead(server: PostgresServer, table = "q5_log"): Promise<
 }
 
 describeWithPostgres("calls for a key with a long history on PostgreSQL", () => {
-  for (const way of ["direct", "through PgBouncer", "on unmigrated tables"]) {
+  for (const way of ["direct", "through PgBouncer"]) {
     const isPooled = way === "through PgBouncer";
     describe.skipIf(isPooled && !hasPgBouncer)(way, () => {
       test.each(Object.entries(STATISTICS))(
@@ -69,8 +67,6 @@ describeWithPostgres("calls for a key with a long history on PostgreSQL", () => 
           await using server = await PostgresServer.start({ autovacuum: "off" });
           {
             await using pooler = isPooled ? await PgBouncer.start(server) : null;
-            if (way === "on unmigrated tables")
-              await server.sql(releasedTables("q5_locks", "q5_log"));
             const store = await openTables("q5", pooler ?? server);
             await callAll(store, "early", "a"); // a direct connection keeps these plans until the next ANALYZE
             for (const step of steps) await server.sql(step);

@@ -81,12 +81,11 @@ export async function openAt(
   return store as FullStore;
 }
 
-export function untilOrdered({ log }: FullStore, withinMs?: number): Promise<unknown> {
-  return until(
-    "the table has its order",
-    async () => (await log.abilities()).hasTableOrder,
-    withinMs,
-  );
+/** Opens a store as a node does, and migrates its tables. */
+export async function openMigrated(url: string, warnings: string[] = []): Promise<FullStore> {
+  const store = await openAt(url, { migrates: true, warnings });
+  await store.migrate?.({});
+  return store;
 }
 
 /** Repeats `step` in each of `count` loops until `stop`, which throws the first failure. */

@@ -44,27 +44,25 @@ function slowDown(database: ReleasedDatabase, pause: string, when = "true"): Pro
 }
 
 /**
- * Runs transfers beside deposits of the released statement and of a node that has not noticed the migration, and a reader
- * of changes. `change` is SQL that runs first. Returns the checkers' findings.
+ * Runs transfers beside deposits of the released statement, and a reader of changes.
+ * `change` is SQL that runs first. Returns the checkers' findings.
  */
 async function runBank(change: string) {
-  const database = await ReleasedDatabase.create(await sharedPostgres());
+  const database = await migrated();
   const url = database.url(database.user);
-  const unaware = await openAt(url);
+  const stores = [await openAt(url), await openAt(url)] as const;
   await append(
-    unaware.log,
+    stores[0].log,
     ACCOUNTS.map((key) => entry(key, "0", "0")),
   );
-  await migrate(database);
-  const stores = [await openAt(url), await openAt(url)] as const;
   await slowDown(database, "pg_sleep(0.001)", "random() < 0.3");
   await database.sql(change);
-  const old = database.connect(database.user);
+  const old = [database.connect(database.user), database.connect(database.user)];
   const pick = (n: number) => ACCOUNTS[n % ACCOUNTS.length] as string;
-  const read = async (key: string) => (await unaware.log.read(key, 0))[0] as StoredEntry;
+  const read = async (key: string) => (await stores[1].log.read(key, 0))[0] as StoredEntry;
   const plus = ({ key, value }: StoredEntry, id: string, amount: number) =>
     entry(key, id, String(Number(value) + amount));
-  const counts = { transfers: 0, released: 0, unaware: 0 };
+  const counts = { transfers: 0, released: 0 };
   const reader = new ChangeReader(stores[0].log, "bank/");
   const loops = runLoops(5, async (loop, n) => {
     if (loop === 4) return reader.read();
@@ -74,21 +72,22 @@ async function runBank(change: string) {
       const rows = [plus(from, id, -100), plus(to, id, 100)];
       const { kind } = await commitIf(stores[loop] as FullStore, rows, [from, to]);
       if (kind === "committed") counts.transfers++;
-    } else if (loop === 2) {
-      if ((await commitIf(unaware, [deposit], [to])).kind === "committed") counts.unaware++;
     } else {
       const values = [[to.key], [id], [deposit.value], [to.id]];
-      const { length } = await old.unsafe(releasedAppend("logtable"), values);
+      const { length } = await (old[loop - 2] as Bun.SQL).unsafe(
+        releasedAppend("logtable"),
+        values,
+      );
       counts.released += length;
     }
   });
-  const isDone = () => counts.transfers >= TRANSFERS && counts.released * counts.unaware > 0;
+  const isDone = () => counts.transfers >= TRANSFERS && counts.released > 0;
   while (!isDone()) await loops.untilMore(20);
   await loops.stop();
   const balances = await Promise.all(ACCOUNTS.map(read));
   const sum = balances.reduce((total, { value }) => total + Number(value), 0);
   const missed = await reader.missed(database);
-  return { lostMoney: counts.released + counts.unaware - sum, missed: missed.length };
+  return { lostMoney: counts.released - sum, missed: missed.length };
 }
 
 describeWithPostgres("transfers and a reader of changes, beside writers of former releases", () => {
@@ -222,7 +221,6 @@ describeWithPostgres("the objects of the table's order", () => {
     const server = await sharedPostgres();
     const { log, settings } = await openTables("fresh", server);
     expect(await log.abilities()).toEqual({
-      hasTableOrder: true,
       versionsPerKey: "any",
       backgroundRowsPerCommit: 64,
     });
@@ -231,7 +229,7 @@ describeWithPostgres("the objects of the table's order", () => {
     const database = await ReleasedDatabase.create(server);
     await database.sql("DROP TABLE logtable, logtable_keys");
     const later = await openAt(database.url());
-    expect((await later.log.abilities()).hasTableOrder).toBe(true);
+    await append(later.log, [entry("k", "1", "v")]);
     expect((await readFormatSetting(later.settings, {})).format).toBe(1);
   });
 

@@ -166,11 +166,13 @@ test("a waiter that was cut off returns to the queue", () => {
     const first = story.taken(holder);
     const cutOff = story.waiting(lonely);
     const second = story.waiting(other);
-    // Each waiter reads the row before the partition. Otherwise `cutOff` would find a free lock by itself.
     story.pass(2 * HANDOVER_MS);
     story.cluster.partition([lonely], false);
+    // Otherwise a periodic read of `cutOff` might find the free lock.
+    story.cluster.storeFaults.cutOff = new Set([lonely.address]);
     void first.release();
     story.untilHeld(second, 2 * HANDOVER_MS);
+    story.cluster.storeFaults.cutOff = new Set();
     story.cluster.network.healAll();
     story.pass(2 * REFRESH_MS);
     expect(cutOff.claim).toBeNull();

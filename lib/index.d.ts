@@ -665,10 +665,7 @@ interface MemberInfo {
     readonly state: PeerStateName;
     /** The member did not respond recently. It is removed unless it refutes the suspicion. */
     readonly suspect: boolean;
-    /**
-     * The member's release, such as 0.2.0, or `hedge`. Undefined while unknown, and for an older release that reports
-     * none.
-     */
+    /** The member's release, such as 0.12.0, or `hedge`. Undefined while unknown. */
     readonly release?: string | undefined;
     /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
     readonly passive?: true | undefined;
@@ -825,10 +822,7 @@ declare const ERROR_CODES: {
     readonly not_acquired: {
         readonly http: 504;
     };
-    /**
-     * The spill store exists with another limit. Leaders of the older release 0.1.0 (3ca1cb9) also send this code for
-     * semaphores. Nothing was done.
-     */
+    /** The spill store exists with another limit. Nothing was done. */
     readonly other_limit: {
         readonly http: 409;
     };
@@ -2419,8 +2413,7 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
     revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
     /**
      * Revokes a permit. Its owner's signal aborts at the next renewal. The permit counts against the limit until its
-     * lease has expired. A change of leader restarts that lease. Throws `not_found` if the owner holds none, and
-     * `not_supported` under a leader of an older release.
+     * lease has expired. A change of leader restarts that lease. Throws `not_found` if the owner holds none.
      *
      * @example
      * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
@@ -2430,7 +2423,7 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
     /**
      * Makes the cluster's leader step down, and resolves when another node leads. The previous leader first ends its
      * `whileLeader` tasks, and keeps its locks, permits and keys. Throws `not_enough_nodes` if no other member may lead,
-     * `conflict` if the leader has another `token`, and `not_supported` for a leader of an older release.
+     * and `conflict` if the leader has another `token`.
      *
      * @example
      * if (node.isLeader && node.members().length > 1) console.log((await node.stepDown()).leader);

@@ -113,15 +113,6 @@ const (
 	// HedgerowServiceChangeFeedProcedure is the fully-qualified name of the HedgerowService's
 	// ChangeFeed RPC.
 	HedgerowServiceChangeFeedProcedure = "/hedgerow.v1.HedgerowService/ChangeFeed"
-	// HedgerowServiceHoldLockProcedure is the fully-qualified name of the HedgerowService's HoldLock
-	// RPC.
-	HedgerowServiceHoldLockProcedure = "/hedgerow.v1.HedgerowService/HoldLock"
-	// HedgerowServiceHoldSemaphoreProcedure is the fully-qualified name of the HedgerowService's
-	// HoldSemaphore RPC.
-	HedgerowServiceHoldSemaphoreProcedure = "/hedgerow.v1.HedgerowService/HoldSemaphore"
-	// HedgerowServiceKeepHoldProcedure is the fully-qualified name of the HedgerowService's KeepHold
-	// RPC.
-	HedgerowServiceKeepHoldProcedure = "/hedgerow.v1.HedgerowService/KeepHold"
 	// HedgerowServiceAcquireLockProcedure is the fully-qualified name of the HedgerowService's
 	// AcquireLock RPC.
 	HedgerowServiceAcquireLockProcedure = "/hedgerow.v1.HedgerowService/AcquireLock"
@@ -298,7 +289,7 @@ type HedgerowServiceClient interface {
 	// The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 	//
 	// - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-	// - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+	// - `not_supported`: the log has format 1. See docs/guide/keys.md.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	// Deletes a key, or all keys with a prefix. A deletion is a version with `deleted`, and the history stays. Deleting
 	// an unknown key succeeds. The errors are those of Transact.
@@ -346,7 +337,6 @@ type HedgerowServiceClient interface {
 	// - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
 	// - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
 	// - `invalid_argument`: the key is under no state prefix.
-	// - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
 	SendToOwnerOnce(context.Context, *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
 	// member fails, its response has the error, and the call continues. A member that stops before the message
@@ -367,8 +357,6 @@ type HedgerowServiceClient interface {
 	//
 	// No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
 	// none of its calls has been in progress for 10 seconds.
-	//
-	// - `not_supported`: the node is older than 0.7.0.
 	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
 	// Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
 	// batch. Send one call at a time. Safe to repeat.
@@ -382,7 +370,7 @@ type HedgerowServiceClient interface {
 	// Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
 	// replaces the reads of many idle streams. Safe to repeat.
 	//
-	// - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+	// - `not_found`: the streams' node has left. Read each stream.
 	AwaitStreams(context.Context, *AwaitStreamsRequest) (*AwaitStreamsResponse, error)
 	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
 	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
@@ -429,46 +417,6 @@ type HedgerowServiceClient interface {
 	//
 	// - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
 	ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error)
-	// For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-	//
-	// Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-	// to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-	//
-	// Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-	// open long after your machine has gone.
-	//
-	// The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-	//
-	// - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-	// - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-	// - `already_held`: another stream uses this `hold`. Use a new UUID.
-	// - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-	// - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-	//
-	// A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-	// later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-	HoldLock(context.Context, *HoldLockRequest) (*connect.ServerStreamForClient[HoldLockResponse], error)
-	// For clients of an older release: new programs use AcquireSemaphore.
-	//
-	// Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-	//
-	//   - `taken`: no permit is free, and `wait` is 0. Try again later.
-	//   - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-	//     or a new UUID.
-	HoldSemaphore(context.Context, *HoldSemaphoreRequest) (*connect.ServerStreamForClient[HoldSemaphoreResponse], error)
-	// For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-	//
-	// Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-	//
-	// 1. Open the stream, and wait for its first message.
-	// 2. Call KeepHold. Start your work when a response has a `lease`.
-	// 3. Call KeepHold again after every quarter of the `lease`.
-	// 4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-	//
-	//   - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-	//     stream.
-	//   - Any other error: call again until the `lease` expires.
-	KeepHold(context.Context, *KeepHoldRequest) (*KeepHoldResponse, error)
 	// Acquires a lock for the time of its lease, without a stream. Call again with the `token` to renew the lock, after
 	// every quarter of the `lease`. Any node accepts the renewal. Stop the work that the lock protects when the lease
 	// expires.
@@ -489,7 +437,7 @@ type HedgerowServiceClient interface {
 	//
 	// - `taken`: no permit is free, and `wait` is 0. Try again later.
 	// - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-	// - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+	// - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
 	// - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
 	AcquireSemaphore(context.Context, *AcquireSemaphoreRequest) (*AcquireSemaphoreResponse, error)
 	// Releases a permit of AcquireSemaphore. First wait for the response to your last renewal: a renewal that arrives
@@ -515,7 +463,7 @@ type HedgerowServiceClient interface {
 	// The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 	//
 	// - `not_found`: the owner holds no permit of this semaphore.
-	// - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+	// - `not_supported`: the permit belongs to another cluster.
 	// - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
 	RevokePermit(context.Context, *RevokePermitRequest) (*RevokePermitResponse, error)
 	// Makes the leader step down, and responds when another node leads. The former leader keeps its locks, permits and
@@ -524,7 +472,6 @@ type HedgerowServiceClient interface {
 	// - `not_enough_nodes`: no other member may lead. Start another node.
 	// - `invalid_argument`: `to` is not a member that responds and may lead.
 	// - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-	// - `not_supported`: the leader is of an older release. Restart that node instead.
 	// - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
 	StepDown(context.Context, *StepDownRequest) (*StepDownResponse, error)
 	// Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
@@ -537,7 +484,6 @@ type HedgerowServiceClient interface {
 	//
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-	// - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//
@@ -546,8 +492,6 @@ type HedgerowServiceClient interface {
 	// - `unavailable`: a member did not respond.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
-	//
-	// - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	//
@@ -571,7 +515,6 @@ type HedgerowServiceClient interface {
 	//   - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
 	//   - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
 	//     schedule.
-	//   - `not_supported`: the schedule has a `legacy_holder`. Update that node.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
@@ -579,7 +522,6 @@ type HedgerowServiceClient interface {
 	// runs the job. A repeated call changes nothing.
 	//
 	// - `not_found`: there is no such schedule.
-	// - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
 	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
 	// Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
 	//
@@ -603,9 +545,7 @@ type HedgerowServiceClient interface {
 	// An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
 	// gets its attempt. While the schedule is paused, the call returns only manual runs.
 	//
-	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-	//     second. A call with a `wait` of 0 instead succeeds without `declared`.
+	// - `conflict`: the key `schedule/NAME` holds other data. Use another name.
 	AcquireRun(context.Context, *AcquireRunRequest) (*AcquireRunResponse, error)
 	// Renews the lease of an attempt from AcquireRun.
 	//
@@ -648,7 +588,6 @@ type HedgerowServiceClient interface {
 	// the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 	//
 	// - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-	// - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
 	SpillOpen(context.Context, *SpillOpenRequest) (*SpillOpenResponse, error)
 	// Returns the size, limits and losses of an existing spill store.
 	//
@@ -671,7 +610,6 @@ type HedgerowServiceClient interface {
 	// If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 	//
 	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 	//
 	// Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
 	// count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -693,7 +631,7 @@ type HedgerowServiceClient interface {
 	// Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
 	// the process has confirmed the end of its grants.
 	//
-	// - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+	// - `not_supported`: the node runs without `--attach`.
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
 	// Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
 	// it holds. A grant is the leadership or a shard, under one fencing token.
@@ -891,24 +829,6 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			httpClient,
 			baseURL+HedgerowServiceChangeFeedProcedure,
 			connect.WithSchema(hedgerowServiceMethods.ByName("ChangeFeed")),
-			connect.WithClientOptions(opts...),
-		),
-		holdLock: connect.NewClient[HoldLockRequest, HoldLockResponse](
-			httpClient,
-			baseURL+HedgerowServiceHoldLockProcedure,
-			connect.WithSchema(hedgerowServiceMethods.ByName("HoldLock")),
-			connect.WithClientOptions(opts...),
-		),
-		holdSemaphore: connect.NewClient[HoldSemaphoreRequest, HoldSemaphoreResponse](
-			httpClient,
-			baseURL+HedgerowServiceHoldSemaphoreProcedure,
-			connect.WithSchema(hedgerowServiceMethods.ByName("HoldSemaphore")),
-			connect.WithClientOptions(opts...),
-		),
-		keepHold: connect.NewClient[KeepHoldRequest, KeepHoldResponse](
-			httpClient,
-			baseURL+HedgerowServiceKeepHoldProcedure,
-			connect.WithSchema(hedgerowServiceMethods.ByName("KeepHold")),
 			connect.WithClientOptions(opts...),
 		),
 		acquireLock: connect.NewClient[AcquireLockRequest, AcquireLockResponse](
@@ -1201,9 +1121,6 @@ type hedgerowServiceClient struct {
 	subscribe         *connect.Client[SubscribeRequest, SubscribeResponse]
 	watchFeed         *connect.Client[WatchFeedRequest, WatchFeedResponse]
 	changeFeed        *connect.Client[ChangeFeedRequest, ChangeFeedResponse]
-	holdLock          *connect.Client[HoldLockRequest, HoldLockResponse]
-	holdSemaphore     *connect.Client[HoldSemaphoreRequest, HoldSemaphoreResponse]
-	keepHold          *connect.Client[KeepHoldRequest, KeepHoldResponse]
 	acquireLock       *connect.Client[AcquireLockRequest, AcquireLockResponse]
 	releaseLock       *connect.Client[ReleaseLockRequest, ReleaseLockResponse]
 	acquireSemaphore  *connect.Client[AcquireSemaphoreRequest, AcquireSemaphoreResponse]
@@ -1454,25 +1371,6 @@ func (c *hedgerowServiceClient) WatchFeed(ctx context.Context, req *WatchFeedReq
 // ChangeFeed calls hedgerow.v1.HedgerowService.ChangeFeed.
 func (c *hedgerowServiceClient) ChangeFeed(ctx context.Context, req *ChangeFeedRequest) (*ChangeFeedResponse, error) {
 	response, err := c.changeFeed.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// HoldLock calls hedgerow.v1.HedgerowService.HoldLock.
-func (c *hedgerowServiceClient) HoldLock(ctx context.Context, req *HoldLockRequest) (*connect.ServerStreamForClient[HoldLockResponse], error) {
-	return c.holdLock.CallServerStream(ctx, connect.NewRequest(req))
-}
-
-// HoldSemaphore calls hedgerow.v1.HedgerowService.HoldSemaphore.
-func (c *hedgerowServiceClient) HoldSemaphore(ctx context.Context, req *HoldSemaphoreRequest) (*connect.ServerStreamForClient[HoldSemaphoreResponse], error) {
-	return c.holdSemaphore.CallServerStream(ctx, connect.NewRequest(req))
-}
-
-// KeepHold calls hedgerow.v1.HedgerowService.KeepHold.
-func (c *hedgerowServiceClient) KeepHold(ctx context.Context, req *KeepHoldRequest) (*KeepHoldResponse, error) {
-	response, err := c.keepHold.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1860,7 +1758,7 @@ type HedgerowServiceHandler interface {
 	// The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 	//
 	// - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-	// - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+	// - `not_supported`: the log has format 1. See docs/guide/keys.md.
 	Transact(context.Context, *TransactRequest) (*TransactResponse, error)
 	// Deletes a key, or all keys with a prefix. A deletion is a version with `deleted`, and the history stays. Deleting
 	// an unknown key succeeds. The errors are those of Transact.
@@ -1908,7 +1806,6 @@ type HedgerowServiceHandler interface {
 	// - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
 	// - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
 	// - `invalid_argument`: the key is under no state prefix.
-	// - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
 	SendToOwnerOnce(context.Context, *SendToOwnerOnceRequest) (*SendToOwnerOnceResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
 	// member fails, its response has the error, and the call continues. A member that stops before the message
@@ -1929,8 +1826,6 @@ type HedgerowServiceHandler interface {
 	//
 	// No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
 	// none of its calls has been in progress for 10 seconds.
-	//
-	// - `not_supported`: the node is older than 0.7.0.
 	OpenStream(context.Context, *OpenStreamRequest) (*OpenStreamResponse, error)
 	// Gives a stream its next batch of messages. Waits up to 2 seconds while the other side has not taken the previous
 	// batch. Send one call at a time. Safe to repeat.
@@ -1944,7 +1839,7 @@ type HedgerowServiceHandler interface {
 	// Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
 	// replaces the reads of many idle streams. Safe to repeat.
 	//
-	// - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+	// - `not_found`: the streams' node has left. Read each stream.
 	AwaitStreams(context.Context, *AwaitStreamsRequest) (*AwaitStreamsResponse, error)
 	// Frees a stream of OpenStream, and cancels it unless it has ended. Succeeds if the stream is gone.
 	CloseStream(context.Context, *CloseStreamRequest) (*CloseStreamResponse, error)
@@ -1991,46 +1886,6 @@ type HedgerowServiceHandler interface {
 	//
 	// - `unavailable`: the feed has ended, belongs to another token, or is at a node that this node cannot reach.
 	ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error)
-	// For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-	//
-	// Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-	// to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-	//
-	// Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-	// open long after your machine has gone.
-	//
-	// The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-	//
-	// - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-	// - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-	// - `already_held`: another stream uses this `hold`. Use a new UUID.
-	// - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-	// - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-	//
-	// A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-	// later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-	HoldLock(context.Context, *HoldLockRequest, *connect.ServerStream[HoldLockResponse]) error
-	// For clients of an older release: new programs use AcquireSemaphore.
-	//
-	// Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-	//
-	//   - `taken`: no permit is free, and `wait` is 0. Try again later.
-	//   - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-	//     or a new UUID.
-	HoldSemaphore(context.Context, *HoldSemaphoreRequest, *connect.ServerStream[HoldSemaphoreResponse]) error
-	// For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-	//
-	// Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-	//
-	// 1. Open the stream, and wait for its first message.
-	// 2. Call KeepHold. Start your work when a response has a `lease`.
-	// 3. Call KeepHold again after every quarter of the `lease`.
-	// 4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-	//
-	//   - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-	//     stream.
-	//   - Any other error: call again until the `lease` expires.
-	KeepHold(context.Context, *KeepHoldRequest) (*KeepHoldResponse, error)
 	// Acquires a lock for the time of its lease, without a stream. Call again with the `token` to renew the lock, after
 	// every quarter of the `lease`. Any node accepts the renewal. Stop the work that the lock protects when the lease
 	// expires.
@@ -2051,7 +1906,7 @@ type HedgerowServiceHandler interface {
 	//
 	// - `taken`: no permit is free, and `wait` is 0. Try again later.
 	// - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-	// - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+	// - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
 	// - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
 	AcquireSemaphore(context.Context, *AcquireSemaphoreRequest) (*AcquireSemaphoreResponse, error)
 	// Releases a permit of AcquireSemaphore. First wait for the response to your last renewal: a renewal that arrives
@@ -2077,7 +1932,7 @@ type HedgerowServiceHandler interface {
 	// The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 	//
 	// - `not_found`: the owner holds no permit of this semaphore.
-	// - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+	// - `not_supported`: the permit belongs to another cluster.
 	// - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
 	RevokePermit(context.Context, *RevokePermitRequest) (*RevokePermitResponse, error)
 	// Makes the leader step down, and responds when another node leads. The former leader keeps its locks, permits and
@@ -2086,7 +1941,6 @@ type HedgerowServiceHandler interface {
 	// - `not_enough_nodes`: no other member may lead. Start another node.
 	// - `invalid_argument`: `to` is not a member that responds and may lead.
 	// - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-	// - `not_supported`: the leader is of an older release. Restart that node instead.
 	// - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
 	StepDown(context.Context, *StepDownRequest) (*StepDownResponse, error)
 	// Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
@@ -2099,7 +1953,6 @@ type HedgerowServiceHandler interface {
 	//
 	// - `invalid_argument`: the prefix is empty, or overlaps another one.
 	// - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-	// - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
 	AddStatePrefix(context.Context, *AddStatePrefixRequest) (*AddStatePrefixResponse, error)
 	// Makes the keys under a prefix ordinary keys again. Their states and alarms stay stored, and no alarm fires.
 	//
@@ -2108,8 +1961,6 @@ type HedgerowServiceHandler interface {
 	// - `unavailable`: a member did not respond.
 	RemoveStatePrefix(context.Context, *RemoveStatePrefixRequest) (*RemoveStatePrefixResponse, error)
 	// Returns the leader's counts of alarms for each state prefix.
-	//
-	// - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
 	AlarmCounts(context.Context, *AlarmCountsRequest) (*AlarmCountsResponse, error)
 	// Returns a page of the stored alarms of all state prefixes, in the order of their keys.
 	//
@@ -2133,7 +1984,6 @@ type HedgerowServiceHandler interface {
 	//   - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
 	//   - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
 	//     schedule.
-	//   - `not_supported`: the schedule has a `legacy_holder`. Update that node.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
@@ -2141,7 +1991,6 @@ type HedgerowServiceHandler interface {
 	// runs the job. A repeated call changes nothing.
 	//
 	// - `not_found`: there is no such schedule.
-	// - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
 	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
 	// Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
 	//
@@ -2165,9 +2014,7 @@ type HedgerowServiceHandler interface {
 	// An attempt whose lease ends counts as crashed. If a response is lost, your next call with the same `acquisition_id`
 	// gets its attempt. While the schedule is paused, the call returns only manual runs.
 	//
-	//   - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-	//   - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-	//     second. A call with a `wait` of 0 instead succeeds without `declared`.
+	// - `conflict`: the key `schedule/NAME` holds other data. Use another name.
 	AcquireRun(context.Context, *AcquireRunRequest) (*AcquireRunResponse, error)
 	// Renews the lease of an attempt from AcquireRun.
 	//
@@ -2210,7 +2057,6 @@ type HedgerowServiceHandler interface {
 	// the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 	//
 	// - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-	// - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
 	SpillOpen(context.Context, *SpillOpenRequest) (*SpillOpenResponse, error)
 	// Returns the size, limits and losses of an existing spill store.
 	//
@@ -2233,7 +2079,6 @@ type HedgerowServiceHandler interface {
 	// If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 	//
 	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 	//
 	// Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
 	// count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -2255,7 +2100,7 @@ type HedgerowServiceHandler interface {
 	// Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
 	// the process has confirmed the end of its grants.
 	//
-	// - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+	// - `not_supported`: the node runs without `--attach`.
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
 	// Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
 	// it holds. A grant is the leadership or a shard, under one fencing token.
@@ -2449,24 +2294,6 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		HedgerowServiceChangeFeedProcedure,
 		svc.ChangeFeed,
 		connect.WithSchema(hedgerowServiceMethods.ByName("ChangeFeed")),
-		connect.WithHandlerOptions(opts...),
-	)
-	hedgerowServiceHoldLockHandler := connect.NewServerStreamHandlerSimple(
-		HedgerowServiceHoldLockProcedure,
-		svc.HoldLock,
-		connect.WithSchema(hedgerowServiceMethods.ByName("HoldLock")),
-		connect.WithHandlerOptions(opts...),
-	)
-	hedgerowServiceHoldSemaphoreHandler := connect.NewServerStreamHandlerSimple(
-		HedgerowServiceHoldSemaphoreProcedure,
-		svc.HoldSemaphore,
-		connect.WithSchema(hedgerowServiceMethods.ByName("HoldSemaphore")),
-		connect.WithHandlerOptions(opts...),
-	)
-	hedgerowServiceKeepHoldHandler := connect.NewUnaryHandlerSimple(
-		HedgerowServiceKeepHoldProcedure,
-		svc.KeepHold,
-		connect.WithSchema(hedgerowServiceMethods.ByName("KeepHold")),
 		connect.WithHandlerOptions(opts...),
 	)
 	hedgerowServiceAcquireLockHandler := connect.NewUnaryHandlerSimple(
@@ -2783,12 +2610,6 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceWatchFeedHandler.ServeHTTP(w, r)
 		case HedgerowServiceChangeFeedProcedure:
 			hedgerowServiceChangeFeedHandler.ServeHTTP(w, r)
-		case HedgerowServiceHoldLockProcedure:
-			hedgerowServiceHoldLockHandler.ServeHTTP(w, r)
-		case HedgerowServiceHoldSemaphoreProcedure:
-			hedgerowServiceHoldSemaphoreHandler.ServeHTTP(w, r)
-		case HedgerowServiceKeepHoldProcedure:
-			hedgerowServiceKeepHoldHandler.ServeHTTP(w, r)
 		case HedgerowServiceAcquireLockProcedure:
 			hedgerowServiceAcquireLockHandler.ServeHTTP(w, r)
 		case HedgerowServiceReleaseLockProcedure:
@@ -2990,18 +2811,6 @@ func (UnimplementedHedgerowServiceHandler) WatchFeed(context.Context, *WatchFeed
 
 func (UnimplementedHedgerowServiceHandler) ChangeFeed(context.Context, *ChangeFeedRequest) (*ChangeFeedResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.ChangeFeed is not implemented"))
-}
-
-func (UnimplementedHedgerowServiceHandler) HoldLock(context.Context, *HoldLockRequest, *connect.ServerStream[HoldLockResponse]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.HoldLock is not implemented"))
-}
-
-func (UnimplementedHedgerowServiceHandler) HoldSemaphore(context.Context, *HoldSemaphoreRequest, *connect.ServerStream[HoldSemaphoreResponse]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.HoldSemaphore is not implemented"))
-}
-
-func (UnimplementedHedgerowServiceHandler) KeepHold(context.Context, *KeepHoldRequest) (*KeepHoldResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.KeepHold is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) AcquireLock(context.Context, *AcquireLockRequest) (*AcquireLockResponse, error) {
@@ -3295,7 +3104,6 @@ type ScheduleServiceClient interface {
 	//
 	// - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
 	// - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-	// - `not_supported`: a member is older than 0.10.0. Update it.
 	RepeatRun(context.Context, *RepeatRunRequest) (*RepeatRunResponse, error)
 	// Lists the schedules that another cluster on the same tables runs too. Needs `ro`, and a token without a scope.
 	SharedSchedules(context.Context, *SharedSchedulesRequest) (*SharedSchedulesResponse, error)
@@ -3358,7 +3166,6 @@ type ScheduleServiceHandler interface {
 	//
 	// - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
 	// - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-	// - `not_supported`: a member is older than 0.10.0. Update it.
 	RepeatRun(context.Context, *RepeatRunRequest) (*RepeatRunResponse, error)
 	// Lists the schedules that another cluster on the same tables runs too. Needs `ro`, and a token without a scope.
 	SharedSchedules(context.Context, *SharedSchedulesRequest) (*SharedSchedulesResponse, error)
@@ -3416,7 +3223,6 @@ type ActorServiceClient interface {
 	//
 	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
 	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
 	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
 	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -3429,7 +3235,6 @@ type ActorServiceClient interface {
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
-	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
@@ -3511,7 +3316,6 @@ type ActorServiceHandler interface {
 	//
 	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
 	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-	//   - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
 	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
 	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -3524,7 +3328,6 @@ type ActorServiceHandler interface {
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
-	// - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
 	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)

@@ -227,10 +227,9 @@ type StatusResponse struct {
 	// The leader's fencing token: decimal microseconds since the epoch. Empty if the node knows no leader.
 	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
 	// All members that the node knows, including itself, sorted by address.
-	Members []*MemberStatus `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
-	// Absent on nodes of the early 0.1.0.
-	Settings *NodeSettings `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Absent without `ask_members`, and on nodes of the early 0.1.0.
+	Members  []*MemberStatus `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
+	Settings *NodeSettings   `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	// Absent without `ask_members`.
 	Cluster *ClusterReport `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Format in which the node writes the log: 2 has deletes, expiry and transactions, and 1 does not. 0 without a log,
 	// and on nodes that have only format 1.
@@ -238,16 +237,15 @@ type StatusResponse struct {
 	// Address or id of the leader, if it is a process of Go's hedge or spindle. Calls that need a leader then fail.
 	GoLeader string `protobuf:"bytes,9,opt,name=go_leader,json=goLeader,proto3" json:"go_leader,omitempty"`
 	// A time that the log's clock has reached, for `PutRequest.valid_until`. Absent without `ask_log_time`, without a
-	// log, and on nodes before 0.3.0.
+	// log.
 	LogTime *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=log_time,json=logTime,proto3" json:"log_time,omitempty"`
-	// Reason why the node is not ready, as `/readyz` gives it. Absent if the node is ready, without `ask_readiness`, and
-	// on nodes before 0.3.0.
+	// Reason why the node is not ready, as `/readyz` gives it. Absent if the node is ready, without `ask_readiness`.
 	Problem *string `protobuf:"bytes,11,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	// This node's attached processes, and with `ask_processes` those of all members. Absent if none of these nodes is
-	// known to run with `--attach`, and on nodes before 0.5.0.
+	// known to run with `--attach`.
 	Attach *AttachReport `protobuf:"bytes,12,opt,name=attach,proto3,oneof" json:"attach,omitempty"`
 	// The handlers that only some processes of the cluster have, the worst first. Maximum 5. Members that do not respond
-	// or run a release before 0.7.0 are not compared. Empty without `ask_processes`, and on such nodes.
+	// are not compared. Empty without `ask_processes`.
 	HandlerGaps []*HandlerGap `protobuf:"bytes,13,rep,name=handler_gaps,json=handlerGaps,proto3" json:"handler_gaps,omitempty"`
 	// Name of the scope of the caller's token; absent if it has none. With a scope, the response has no `token`, `cluster`,
 	// `attach` and `handler_gaps`, and its `settings` have only the lease.
@@ -256,8 +254,8 @@ type StatusResponse struct {
 	// with `--workers`. A scope sees only the prefixes that it may read or call, and no cut links.
 	Workers *WorkerReport `protobuf:"bytes,15,opt,name=workers,proto3,oneof" json:"workers,omitempty"`
 	// Identifies the table in which this node looks for queued calls, until the database's server restarts. It is the
-	// SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as `shop.hedgerow."logtable_inbox"`.
-	// Empty if the store has no queued calls. Absent without `ask_inbox`, and on nodes before 0.11.0.
+	// SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as
+	// `shop.hedgerow."logtable_inbox"`. Empty if the store has no queued calls. Absent without `ask_inbox`.
 	InboxId *string `protobuf:"bytes,16,opt,name=inbox_id,json=inboxId,proto3,oneof" json:"inbox_id,omitempty"`
 	// Whether the database is a restored backup or a copy, so alarms, queued calls and cron jobs wait for
 	// `hedgerow restore release`.
@@ -730,7 +728,7 @@ type AttachReport struct {
 	Nodes []*NodeProcesses `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// Number of shards for which the called node knows no owner. 0 without `--shards`.
 	ShardsWithoutOwner uint32 `protobuf:"varint,2,opt,name=shards_without_owner,json=shardsWithoutOwner,proto3" json:"shards_without_owner,omitempty"`
-	// Whether the cluster has a state prefix. Absent on nodes before 0.11.0.
+	// Whether the cluster has a state prefix.
 	HasStatePrefixes *bool `protobuf:"varint,3,opt,name=has_state_prefixes,json=hasStatePrefixes,proto3,oneof" json:"has_state_prefixes,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -795,7 +793,7 @@ type NodeProcesses struct {
 	Processes []*ProcessStatus `protobuf:"bytes,2,rep,name=processes,proto3" json:"processes,omitempty"`
 	// Error code if the member did not respond.
 	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
-	// Absent if no handler has failed since the node's start, and on nodes before 0.6.0.
+	// Absent if no handler has failed since the node's start.
 	LastHandlerFailure *HandlerFailure `protobuf:"bytes,4,opt,name=last_handler_failure,json=lastHandlerFailure,proto3,oneof" json:"last_handler_failure,omitempty"`
 	// Absent without `--workers`. With it, `processes` are the node's workers.
 	Workers       *WorkerReport `protobuf:"bytes,5,opt,name=workers,proto3,oneof" json:"workers,omitempty"`
@@ -881,7 +879,7 @@ type HandlerFailure struct {
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	// Number of failed handlers of this kind at this node, since the node's start.
 	Count uint64 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
-	// The key, if the kind is `key`. Absent from a node before 0.8.0, like the next two fields.
+	// The key, if the kind is `key`.
 	Key *string `protobuf:"bytes,6,opt,name=key,proto3,oneof" json:"key,omitempty"`
 	// Whether the handler has run a step of the key's state, for a message or an alarm.
 	IsStep *bool `protobuf:"varint,7,opt,name=is_step,json=isStep,proto3,oneof" json:"is_step,omitempty"`
@@ -1094,7 +1092,7 @@ type NodeReport struct {
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// Absent if the member did not respond.
 	Condition *NodeCondition `protobuf:"bytes,2,opt,name=condition,proto3" json:"condition,omitempty"`
-	// Error code if the member did not respond. `not_supported` means that the member runs the early 0.1.0.
+	// Error code if the member did not respond.
 	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// If the member did not respond: addresses of the other members that can reach it.
 	ReachedBy []string `protobuf:"bytes,4,rep,name=reached_by,json=reachedBy,proto3" json:"reached_by,omitempty"`
@@ -1173,7 +1171,7 @@ func (x *NodeReport) GetClockAheadMs() float64 {
 // A node's condition, as the node itself reports it.
 type NodeCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Release that the node runs, such as `0.1.0`.
+	// Release that the node runs, such as `0.12.0`.
 	Release string `protobuf:"bytes,1,opt,name=release,proto3" json:"release,omitempty"`
 	// Address of the leader that the node knows. Empty if the node knows no leader.
 	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
@@ -1185,10 +1183,9 @@ type NodeCondition struct {
 	Settings map[string]string `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Limits   *ProcessLimits    `protobuf:"bytes,6,opt,name=limits,proto3" json:"limits,omitempty"`
 	// The node's wall clock, in microseconds since the epoch.
-	WallMicros float64 `protobuf:"fixed64,7,opt,name=wall_micros,json=wallMicros,proto3" json:"wall_micros,omitempty"`
-	// Absent on nodes of older releases.
-	Role *NodeRole `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`
-	// Reason why the node's token file is invalid. Empty if it is valid, and on nodes before 0.8.0.
+	WallMicros float64   `protobuf:"fixed64,7,opt,name=wall_micros,json=wallMicros,proto3" json:"wall_micros,omitempty"`
+	Role       *NodeRole `protobuf:"bytes,8,opt,name=role,proto3" json:"role,omitempty"`
+	// Reason why the node's token file is invalid. Empty if it is valid.
 	TokenProblem string `protobuf:"bytes,9,opt,name=token_problem,json=tokenProblem,proto3" json:"token_problem,omitempty"`
 	// Number of the scopes among the node's client tokens.
 	Scopes        uint32 `protobuf:"varint,10,opt,name=scopes,proto3" json:"scopes,omitempty"`
@@ -1531,7 +1528,7 @@ type MemberStatus struct {
 	Incarnation uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The member's name. Equals the address unless the member was started with a name.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// Release that the member runs, such as `0.1.0`. Empty for members of the early 0.1.0.
+	// Release that the member runs, such as `0.12.0`.
 	Release string `protobuf:"bytes,5,opt,name=release,proto3" json:"release,omitempty"`
 	// Whether the member runs with `--passive`. It never leads, owns no keys, and gets no broadcasts.
 	Passive       bool `protobuf:"varint,6,opt,name=passive,proto3" json:"passive,omitempty"`
@@ -1735,8 +1732,8 @@ type PutRequest struct {
 	Fence *Fence `protobuf:"bytes,7,opt,name=fence,proto3" json:"fence,omitempty"`
 	// Deadline for the write to take effect, by the log's clock. Give 45 seconds after a recent `StatusResponse.log_time`
 	// or `timestamp` of a write, and the same time in each repetition. A delayed request, such as one in the socket of a
-	// suspended node, then cannot restore a purged value. Unset, and on nodes before 0.3.0: the time counts only from
-	// when the node reads the request.
+	// suspended node, then cannot restore a purged value. Unset: the time counts only from when the node reads the
+	// request.
 	ValidUntil    *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2679,8 +2676,6 @@ type GetResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Entries []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Token for the next page. Empty after the last page. Absent if the request has no `page_token`.
-	//
-	// Nodes of the early 0.1.0 ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
 	NextPageToken *string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3,oneof" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2741,9 +2736,8 @@ type Entry struct {
 	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	// Address of the node that wrote the version.
 	Leader string `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
-	// The text for conditions such as `if_version`. It differs for each write of a key, also with `no_append`. Nodes of
-	// older releases without deletes leave it empty. It is then `id`, or for the id `-`: `-@` and `timestamp` in
-	// microseconds since the epoch. `-` alone would match every value.
+	// The text for conditions such as `if_version`. It differs for each write of a key, also with `no_append`. It is then
+	// `id`, or for the id `-`: `-@` and `timestamp` in microseconds since the epoch. `-` alone would match every value.
 	Version string `protobuf:"bytes,6,opt,name=version,proto3" json:"version,omitempty"`
 	// Whether this version marks a deletion, a purge or an expiry. The value is then empty.
 	Deleted bool `protobuf:"varint,7,opt,name=deleted,proto3" json:"deleted,omitempty"`
@@ -2856,8 +2850,8 @@ type ListRequest struct {
 	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Empty for the first page. Then `next_page_token` of the last response, with the same `prefix`.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice, but
-	// the pages are then of several moments, and have different cursors. Nodes before 0.9.0 ignore this field.
+	// If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice,
+	// but the pages are then of several moments, and have different cursors.
 	RenewSnapshot *bool `protobuf:"varint,4,opt,name=renew_snapshot,json=renewSnapshot,proto3,oneof" json:"renew_snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2923,9 +2917,8 @@ func (x *ListRequest) GetRenewSnapshot() bool {
 
 type ListResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One version of each key, in the database's own order. Any page may have fewer entries than `limit`. A page is
-	// empty only at the end, or if skipping deleted keys has taken most of the call's time. Nodes before 0.3.0 also send
-	// an empty page after 10,000 deleted keys.
+	// One version of each key, in the database's own order. Any page may have fewer entries than `limit`. A page is empty
+	// only at the end, or if skipping deleted keys has taken most of the call's time.
 	Entries []*Entry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Position of the snapshot that all pages are from. WatchPrefix with this cursor sends all later changes.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
@@ -3695,7 +3688,7 @@ type BroadcastResponse struct {
 	//	*BroadcastResponse_Data
 	//	*BroadcastResponse_Error
 	Outcome isBroadcastResponse_Outcome `protobuf_oneof:"outcome"`
-	// With `error`: Hedgerow's error code, such as `handler_failed`. An older node omits it: assume `outcome_unknown`.
+	// With `error`: Hedgerow's error code, such as `handler_failed`.
 	ErrorCode     *string `protobuf:"bytes,4,opt,name=error_code,json=errorCode,proto3,oneof" json:"error_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4320,7 +4313,7 @@ type OpenStreamRequest struct {
 	// Present: the stream goes to all members. Absent: to the leader.
 	Members *StreamMembers `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"`
 	// Maximum time for which a stream to the leader waits for a leader and its handler. It does not limit the open
-	// stream. Unset, or at a node before 0.9.0: two leases of the leader, and at least 10 seconds.
+	// stream. Unset: two leases of the leader, and at least 10 seconds.
 	AcceptTimeout *durationpb.Duration `protobuf:"bytes,3,opt,name=accept_timeout,json=acceptTimeout,proto3" json:"accept_timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5174,7 +5167,7 @@ type WatchPrefixRequest struct {
 	// Repeats the last response without its entries after 8 idle seconds. Set this behind a proxy, which may end idle
 	// streams.
 	Heartbeats bool `protobuf:"varint,3,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`
-	// Sets `elapsed` in each response, and sends a heartbeat after 2 idle seconds. Nodes before 0.3.0 ignore this.
+	// Sets `elapsed` in each response, and sends a heartbeat after 2 idle seconds.
 	Timed         *bool `protobuf:"varint,4,opt,name=timed,proto3,oneof" json:"timed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5493,7 +5486,7 @@ type SubscribeRequest struct {
 	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Sends an empty response after 8 idle seconds. Set this behind a proxy, which may end idle streams.
 	Heartbeats bool `protobuf:"varint,2,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`
-	// Asks for a `resume_token` if the node stops as planned. Nodes before 0.10.0 ignore this field and the next.
+	// Asks for a `resume_token` if the node stops as planned.
 	Resumable *bool `protobuf:"varint,3,opt,name=resumable,proto3,oneof" json:"resumable,omitempty"`
 	// From the last response of the previous stream. Any node accepts it for 10 seconds.
 	ResumeToken   *string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3,oneof" json:"resume_token,omitempty"`
@@ -6138,378 +6131,6 @@ func (*ChangeFeedResponse) Descriptor() ([]byte, []int) {
 	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
-type HoldLockRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1,024 bytes. Names that begin with `hedge/spindle/` are reserved.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Time in milliseconds for which the lock stays locked after its holder has crashed. 0: 10 seconds. Minimum 1 second.
-	// All users of a lock must give the same lease.
-	LeaseMs uint32 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// Maximum time to wait for the lock. 0: try once. Unset: wait until the call's deadline.
-	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
-	// A new UUID for this call, with which you renew the lock: see KeepHold. Empty: the node holds the lock while the
-	// connection seems open.
-	Hold string `protobuf:"bytes,4,opt,name=hold,proto3" json:"hold,omitempty"`
-	// Your name in Claims, such as a host and a process, maximum 200 bytes.
-	Label         *string `protobuf:"bytes,5,opt,name=label,proto3,oneof" json:"label,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HoldLockRequest) Reset() {
-	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HoldLockRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HoldLockRequest) ProtoMessage() {}
-
-func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
-func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
-}
-
-func (x *HoldLockRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *HoldLockRequest) GetLeaseMs() uint32 {
-	if x != nil {
-		return x.LeaseMs
-	}
-	return 0
-}
-
-func (x *HoldLockRequest) GetWait() *durationpb.Duration {
-	if x != nil {
-		return x.Wait
-	}
-	return nil
-}
-
-func (x *HoldLockRequest) GetHold() string {
-	if x != nil {
-		return x.Hold
-	}
-	return ""
-}
-
-func (x *HoldLockRequest) GetLabel() string {
-	if x != nil && x.Label != nil {
-		return *x.Label
-	}
-	return ""
-}
-
-type HoldLockResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Fencing token: decimal microseconds since the epoch, greater for each new holder. Use the token in
-	// PutRequest.fence, or let another system reject tokens smaller than the greatest that it has seen.
-	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	// With `hold`: ignore this time, and use that of KeepHold.
-	//
-	// Without `hold`: you hold the lock for this long from when the message arrives. Each later message extends the time.
-	// If a message was delayed, you hold the lock for a shorter time.
-	Lease         *durationpb.Duration `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HoldLockResponse) Reset() {
-	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HoldLockResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HoldLockResponse) ProtoMessage() {}
-
-func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
-func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
-}
-
-func (x *HoldLockResponse) GetToken() string {
-	if x != nil {
-		return x.Token
-	}
-	return ""
-}
-
-func (x *HoldLockResponse) GetLease() *durationpb.Duration {
-	if x != nil {
-		return x.Lease
-	}
-	return nil
-}
-
-type HoldSemaphoreRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1,024 bytes without whitespace.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Number of permits, minimum 1. If callers give different limits, each gets a permit only while fewer permits than
-	// its own limit are held.
-	Limit uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Name of the permit's owner. An owner can have one permit of a semaphore. Empty: the node creates a unique name.
-	Owner string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
-	// Maximum time to wait for a permit. 0: try once. Unset: wait until the call's deadline.
-	Wait *durationpb.Duration `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`
-	// A new UUID for this call, with which you renew the permit: see KeepHold. Empty: the node holds the permit while the
-	// connection seems open.
-	Hold          string `protobuf:"bytes,5,opt,name=hold,proto3" json:"hold,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HoldSemaphoreRequest) Reset() {
-	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HoldSemaphoreRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HoldSemaphoreRequest) ProtoMessage() {}
-
-func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
-func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
-}
-
-func (x *HoldSemaphoreRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *HoldSemaphoreRequest) GetLimit() uint32 {
-	if x != nil {
-		return x.Limit
-	}
-	return 0
-}
-
-func (x *HoldSemaphoreRequest) GetOwner() string {
-	if x != nil {
-		return x.Owner
-	}
-	return ""
-}
-
-func (x *HoldSemaphoreRequest) GetWait() *durationpb.Duration {
-	if x != nil {
-		return x.Wait
-	}
-	return nil
-}
-
-func (x *HoldSemaphoreRequest) GetHold() string {
-	if x != nil {
-		return x.Hold
-	}
-	return ""
-}
-
-type HoldSemaphoreResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name of the permit's owner.
-	Owner string `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	// With `hold`: ignore this time, and use that of KeepHold.
-	//
-	// Without `hold`: you hold the permit for this long from when the message arrives. Each later message extends the
-	// time. If a message was delayed, you hold the permit for a shorter time.
-	Lease         *durationpb.Duration `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *HoldSemaphoreResponse) Reset() {
-	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *HoldSemaphoreResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*HoldSemaphoreResponse) ProtoMessage() {}
-
-func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
-func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
-}
-
-func (x *HoldSemaphoreResponse) GetOwner() string {
-	if x != nil {
-		return x.Owner
-	}
-	return ""
-}
-
-func (x *HoldSemaphoreResponse) GetLease() *durationpb.Duration {
-	if x != nil {
-		return x.Lease
-	}
-	return nil
-}
-
-type KeepHoldRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The `hold` of your HoldLock or HoldSemaphore call.
-	Hold          string `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeepHoldRequest) Reset() {
-	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeepHoldRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeepHoldRequest) ProtoMessage() {}
-
-func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
-func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
-}
-
-func (x *KeepHoldRequest) GetHold() string {
-	if x != nil {
-		return x.Hold
-	}
-	return ""
-}
-
-type KeepHoldResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// You hold the lock or permit for this long from when you sent the request. Measure with a monotonic clock. Absent
-	// while you still wait for the lock or permit.
-	Lease         *durationpb.Duration `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeepHoldResponse) Reset() {
-	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeepHoldResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeepHoldResponse) ProtoMessage() {}
-
-func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
-func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
-}
-
-func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
-	if x != nil {
-		return x.Lease
-	}
-	return nil
-}
-
 type AcquireLockRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 1,024 bytes. Names that begin with `hedge/spindle/` are reserved.
@@ -6529,10 +6150,10 @@ type AcquireLockRequest struct {
 	// A new UUID for this call, with which CancelWait ends its wait. Maximum 64 characters.
 	WaitId *string `protobuf:"bytes,7,opt,name=wait_id,json=waitId,proto3,oneof" json:"wait_id,omitempty"`
 	// A new UUID for this acquisition, 16 to 64 characters. Send it in each call until one returns a token, and never
-	// again: two callers with the same id could both get the lock. Ignored in renewals, and by nodes before 0.9.0.
+	// again: two callers with the same id could both get the lock. Ignored in renewals.
 	AcquisitionId *string `protobuf:"bytes,8,opt,name=acquisition_id,json=acquisitionId,proto3,oneof" json:"acquisition_id,omitempty"`
 	// If you will call again when `wait` has elapsed: the `wait_id` of that call. Later waiters then do not overtake you
-	// between the two calls, for up to half a second. Ignored by nodes before 0.11.0.
+	// between the two calls, for up to half a second.
 	NextWaitId    *string `protobuf:"bytes,9,opt,name=next_wait_id,json=nextWaitId,proto3,oneof" json:"next_wait_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6540,7 +6161,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6552,7 +6173,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6565,7 +6186,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -6645,7 +6266,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6657,7 +6278,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6670,7 +6291,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -6698,7 +6319,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6710,7 +6331,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6723,7 +6344,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -6750,7 +6371,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6762,7 +6383,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6775,7 +6396,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -6815,7 +6436,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6827,7 +6448,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6840,7 +6461,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -6912,7 +6533,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6924,7 +6545,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6937,7 +6558,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -6960,7 +6581,7 @@ type ReleaseSemaphoreRequest struct {
 	// The `owner` of the response with which you got the permit.
 	Owner string `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The `hold` with which you got the permit. A late release then does not affect the owner's next permit. Unset:
-	// releases any permit of the owner, as nodes of older releases always do.
+	// releases any permit of the owner.
 	Hold          *string `protobuf:"bytes,3,opt,name=hold,proto3,oneof" json:"hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6968,7 +6589,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6980,7 +6601,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6993,7 +6614,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -7027,7 +6648,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7039,7 +6660,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7052,7 +6673,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -7072,7 +6693,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7084,7 +6705,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7097,7 +6718,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -7115,7 +6736,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7127,7 +6748,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7140,7 +6761,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 type ClaimsRequest struct {
@@ -7153,7 +6774,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7165,7 +6786,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7178,7 +6799,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -7204,7 +6825,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7216,7 +6837,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7229,7 +6850,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -7272,7 +6893,7 @@ type ClaimStatus struct {
 	Held uint32 `protobuf:"varint,4,opt,name=held,proto3" json:"held,omitempty"`
 	// The first 20 waiters, in the order of the queue. For a lock, only the first waiter of each node.
 	Waiters []*Claimant `protobuf:"bytes,5,rep,name=waiters,proto3" json:"waiters,omitempty"`
-	// Number of all waiters. Where the leader or their node is older than 0.3.0, a node's waiters for a lock count as one.
+	// Number of all waiters.
 	Waiting uint32 `protobuf:"varint,6,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	// Fencing token of the lock's holder. Empty for a semaphore.
 	Token string `protobuf:"bytes,7,opt,name=token,proto3" json:"token,omitempty"`
@@ -7285,7 +6906,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7297,7 +6918,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7310,7 +6931,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -7390,7 +7011,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7402,7 +7023,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7415,7 +7036,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Claimant) GetNode() string {
@@ -7471,7 +7092,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7483,7 +7104,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7496,7 +7117,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -7525,7 +7146,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7537,7 +7158,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7550,7 +7171,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -7579,7 +7200,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7591,7 +7212,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7604,7 +7225,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -7633,7 +7254,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7645,7 +7266,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7658,7 +7279,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -7688,7 +7309,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7700,7 +7321,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7713,7 +7334,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -7744,7 +7365,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7756,7 +7377,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7769,7 +7390,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -7801,7 +7422,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7813,7 +7434,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7826,7 +7447,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 type ShardsResponse struct {
@@ -7841,7 +7462,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7853,7 +7474,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7866,7 +7487,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -7896,7 +7517,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7908,7 +7529,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7921,7 +7542,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -7946,7 +7567,7 @@ type StatePrefixesRequest struct {
 
 func (x *StatePrefixesRequest) Reset() {
 	*x = StatePrefixesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7958,7 +7579,7 @@ func (x *StatePrefixesRequest) String() string {
 func (*StatePrefixesRequest) ProtoMessage() {}
 
 func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7971,14 +7592,13 @@ func (x *StatePrefixesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesRequest.ProtoReflect.Descriptor instead.
 func (*StatePrefixesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 type StatePrefixesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The prefixes, sorted.
-	Prefixes []string `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
-	// Absent if the node is older than 0.9.0.
+	Prefixes      []string           `protobuf:"bytes,1,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	History       *StateHistoryTimes `protobuf:"bytes,2,opt,name=history,proto3,oneof" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7986,7 +7606,7 @@ type StatePrefixesResponse struct {
 
 func (x *StatePrefixesResponse) Reset() {
 	*x = StatePrefixesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7998,7 +7618,7 @@ func (x *StatePrefixesResponse) String() string {
 func (*StatePrefixesResponse) ProtoMessage() {}
 
 func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8011,7 +7631,7 @@ func (x *StatePrefixesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePrefixesResponse.ProtoReflect.Descriptor instead.
 func (*StatePrefixesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *StatePrefixesResponse) GetPrefixes() []string {
@@ -8038,7 +7658,7 @@ type StateHistoryTimes struct {
 
 func (x *StateHistoryTimes) Reset() {
 	*x = StateHistoryTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8050,7 +7670,7 @@ func (x *StateHistoryTimes) String() string {
 func (*StateHistoryTimes) ProtoMessage() {}
 
 func (x *StateHistoryTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8063,7 +7683,7 @@ func (x *StateHistoryTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHistoryTimes.ProtoReflect.Descriptor instead.
 func (*StateHistoryTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StateHistoryTimes) GetMsByPrefix() map[string]float64 {
@@ -8078,8 +7698,8 @@ type AddStatePrefixRequest struct {
 	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// Confirms that the older versions of existing keys may be deleted.
 	TrimHistory bool `protobuf:"varint,2,opt,name=trim_history,json=trimHistory,proto3" json:"trim_history,omitempty"`
-	// Milliseconds for which the prefix keeps a replaced or deleted state, from a minute to 3,650 days. Also applies to
-	// a prefix that exists. Absent: no change, which is a minute for a new prefix. Nodes before 0.9.0 ignore it.
+	// Milliseconds for which the prefix keeps a replaced or deleted state, from a minute to 3,650 days. Also applies to a
+	// prefix that exists. Absent: no change, which is a minute for a new prefix.
 	KeepHistoryMs *float64 `protobuf:"fixed64,3,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`
 	// Allows `trim_history` for a new prefix that does not end with `/` or `:`. Then `orders/1` includes `orders/10`.
 	Partial       *bool `protobuf:"varint,4,opt,name=partial,proto3,oneof" json:"partial,omitempty"`
@@ -8089,7 +7709,7 @@ type AddStatePrefixRequest struct {
 
 func (x *AddStatePrefixRequest) Reset() {
 	*x = AddStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8101,7 +7721,7 @@ func (x *AddStatePrefixRequest) String() string {
 func (*AddStatePrefixRequest) ProtoMessage() {}
 
 func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8114,7 +7734,7 @@ func (x *AddStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *AddStatePrefixRequest) GetPrefix() string {
@@ -8157,7 +7777,7 @@ type AddStatePrefixResponse struct {
 
 func (x *AddStatePrefixResponse) Reset() {
 	*x = AddStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8169,7 +7789,7 @@ func (x *AddStatePrefixResponse) String() string {
 func (*AddStatePrefixResponse) ProtoMessage() {}
 
 func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8182,7 +7802,7 @@ func (x *AddStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*AddStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *AddStatePrefixResponse) GetAdded() bool {
@@ -8208,7 +7828,7 @@ type RemoveStatePrefixRequest struct {
 
 func (x *RemoveStatePrefixRequest) Reset() {
 	*x = RemoveStatePrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8220,7 +7840,7 @@ func (x *RemoveStatePrefixRequest) String() string {
 func (*RemoveStatePrefixRequest) ProtoMessage() {}
 
 func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8233,7 +7853,7 @@ func (x *RemoveStatePrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixRequest.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RemoveStatePrefixRequest) GetPrefix() string {
@@ -8251,7 +7871,7 @@ type RemoveStatePrefixResponse struct {
 
 func (x *RemoveStatePrefixResponse) Reset() {
 	*x = RemoveStatePrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8263,7 +7883,7 @@ func (x *RemoveStatePrefixResponse) String() string {
 func (*RemoveStatePrefixResponse) ProtoMessage() {}
 
 func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8276,7 +7896,7 @@ func (x *RemoveStatePrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveStatePrefixResponse.ProtoReflect.Descriptor instead.
 func (*RemoveStatePrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 type AlarmCountsRequest struct {
@@ -8287,7 +7907,7 @@ type AlarmCountsRequest struct {
 
 func (x *AlarmCountsRequest) Reset() {
 	*x = AlarmCountsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8299,7 +7919,7 @@ func (x *AlarmCountsRequest) String() string {
 func (*AlarmCountsRequest) ProtoMessage() {}
 
 func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8312,7 +7932,7 @@ func (x *AlarmCountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmCountsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 type AlarmCountsResponse struct {
@@ -8327,7 +7947,7 @@ type AlarmCountsResponse struct {
 
 func (x *AlarmCountsResponse) Reset() {
 	*x = AlarmCountsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8339,7 +7959,7 @@ func (x *AlarmCountsResponse) String() string {
 func (*AlarmCountsResponse) ProtoMessage() {}
 
 func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8352,7 +7972,7 @@ func (x *AlarmCountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmCountsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmCountsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *AlarmCountsResponse) GetPrefixes() []*PrefixAlarms {
@@ -8379,10 +7999,9 @@ type PrefixAlarms struct {
 	Late uint32 `protobuf:"varint,3,opt,name=late,proto3" json:"late,omitempty"`
 	// Number of alarms in ALARM_PHASE_FAILED.
 	Failed uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
-	// Why alarms are late, the most frequent cause first. Alarms whose owner has not been asked yet have no cause. Empty
-	// from a leader before 0.7.0.
+	// Why alarms are late, the most frequent cause first. Alarms whose owner has not been asked yet have no cause.
 	LateCauses []*LateAlarmCause `protobuf:"bytes,5,rep,name=late_causes,json=lateCauses,proto3" json:"late_causes,omitempty"`
-	// Number of pending alarms that have failed twice or more. Absent from a leader before 0.8.0.
+	// Number of pending alarms that have failed twice or more.
 	Retrying      *uint32 `protobuf:"varint,6,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8390,7 +8009,7 @@ type PrefixAlarms struct {
 
 func (x *PrefixAlarms) Reset() {
 	*x = PrefixAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8021,7 @@ func (x *PrefixAlarms) String() string {
 func (*PrefixAlarms) ProtoMessage() {}
 
 func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8034,7 @@ func (x *PrefixAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrefixAlarms.ProtoReflect.Descriptor instead.
 func (*PrefixAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PrefixAlarms) GetPrefix() string {
@@ -8476,7 +8095,7 @@ type LateAlarmCause struct {
 
 func (x *LateAlarmCause) Reset() {
 	*x = LateAlarmCause{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8488,7 +8107,7 @@ func (x *LateAlarmCause) String() string {
 func (*LateAlarmCause) ProtoMessage() {}
 
 func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8501,7 +8120,7 @@ func (x *LateAlarmCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LateAlarmCause.ProtoReflect.Descriptor instead.
 func (*LateAlarmCause) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *LateAlarmCause) GetText() string {
@@ -8542,7 +8161,7 @@ type AlarmsRequest struct {
 	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
 	// Maximum alarms in the response, at most 1,000. 0: 100. A page exceeds it by the further alarms of its last key.
 	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	// True selects the retrying alarms too, or only these if `phases` is empty. A node before 0.8.0 ignores it.
+	// True selects the retrying alarms too, or only these if `phases` is empty.
 	Retrying      *bool `protobuf:"varint,5,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8550,7 +8169,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8562,7 +8181,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8575,7 +8194,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *AlarmsRequest) GetPrefix() string {
@@ -8625,7 +8244,7 @@ type AlarmsResponse struct {
 
 func (x *AlarmsResponse) Reset() {
 	*x = AlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8637,7 +8256,7 @@ func (x *AlarmsResponse) String() string {
 func (*AlarmsResponse) ProtoMessage() {}
 
 func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8650,7 +8269,7 @@ func (x *AlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsResponse.ProtoReflect.Descriptor instead.
 func (*AlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *AlarmsResponse) GetAlarms() []*AlarmStatus {
@@ -8689,7 +8308,7 @@ type AlarmStatus struct {
 
 func (x *AlarmStatus) Reset() {
 	*x = AlarmStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8701,7 +8320,7 @@ func (x *AlarmStatus) String() string {
 func (*AlarmStatus) ProtoMessage() {}
 
 func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8714,7 +8333,7 @@ func (x *AlarmStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmStatus.ProtoReflect.Descriptor instead.
 func (*AlarmStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AlarmStatus) GetKey() string {
@@ -8780,7 +8399,7 @@ type RetryAlarmsRequest struct {
 
 func (x *RetryAlarmsRequest) Reset() {
 	*x = RetryAlarmsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8792,7 +8411,7 @@ func (x *RetryAlarmsRequest) String() string {
 func (*RetryAlarmsRequest) ProtoMessage() {}
 
 func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8805,7 +8424,7 @@ func (x *RetryAlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsRequest.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RetryAlarmsRequest) GetPrefix() string {
@@ -8835,7 +8454,7 @@ type RetryAlarmsResponse struct {
 	Retried uint32 `protobuf:"varint,1,opt,name=retried,proto3" json:"retried,omitempty"`
 	// Pass this as `after` for the next page. Empty: this is the last page.
 	Next string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
-	// The keys of this page whose alarms may not have been retried. Absent if there are none, and from a node before 0.9.0.
+	// The keys of this page whose alarms may not have been retried. Absent if there are none.
 	Skipped       *SkippedKeys `protobuf:"bytes,3,opt,name=skipped,proto3,oneof" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -8843,7 +8462,7 @@ type RetryAlarmsResponse struct {
 
 func (x *RetryAlarmsResponse) Reset() {
 	*x = RetryAlarmsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8855,7 +8474,7 @@ func (x *RetryAlarmsResponse) String() string {
 func (*RetryAlarmsResponse) ProtoMessage() {}
 
 func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8868,7 +8487,7 @@ func (x *RetryAlarmsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryAlarmsResponse.ProtoReflect.Descriptor instead.
 func (*RetryAlarmsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RetryAlarmsResponse) GetRetried() uint32 {
@@ -8904,7 +8523,7 @@ type SkippedKeys struct {
 
 func (x *SkippedKeys) Reset() {
 	*x = SkippedKeys{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8916,7 +8535,7 @@ func (x *SkippedKeys) String() string {
 func (*SkippedKeys) ProtoMessage() {}
 
 func (x *SkippedKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8929,7 +8548,7 @@ func (x *SkippedKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkippedKeys.ProtoReflect.Descriptor instead.
 func (*SkippedKeys) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *SkippedKeys) GetKeys() []string {
@@ -8956,7 +8575,7 @@ type GetActorRequest struct {
 
 func (x *GetActorRequest) Reset() {
 	*x = GetActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8968,7 +8587,7 @@ func (x *GetActorRequest) String() string {
 func (*GetActorRequest) ProtoMessage() {}
 
 func (x *GetActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8981,7 +8600,7 @@ func (x *GetActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActorRequest.ProtoReflect.Descriptor instead.
 func (*GetActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *GetActorRequest) GetKey() string {
@@ -9007,7 +8626,7 @@ type GetActorResponse struct {
 
 func (x *GetActorResponse) Reset() {
 	*x = GetActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9019,7 +8638,7 @@ func (x *GetActorResponse) String() string {
 func (*GetActorResponse) ProtoMessage() {}
 
 func (x *GetActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9032,7 +8651,7 @@ func (x *GetActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetActorResponse.ProtoReflect.Descriptor instead.
 func (*GetActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *GetActorResponse) GetState() *Entry {
@@ -9074,7 +8693,7 @@ type DeclaredAlarms struct {
 
 func (x *DeclaredAlarms) Reset() {
 	*x = DeclaredAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +8705,7 @@ func (x *DeclaredAlarms) String() string {
 func (*DeclaredAlarms) ProtoMessage() {}
 
 func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +8718,7 @@ func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclaredAlarms.ProtoReflect.Descriptor instead.
 func (*DeclaredAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DeclaredAlarms) GetNames() []string {
@@ -9129,7 +8748,7 @@ type ChangeAlarmRequest struct {
 
 func (x *ChangeAlarmRequest) Reset() {
 	*x = ChangeAlarmRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9141,7 +8760,7 @@ func (x *ChangeAlarmRequest) String() string {
 func (*ChangeAlarmRequest) ProtoMessage() {}
 
 func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9154,7 +8773,7 @@ func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ChangeAlarmRequest) GetKey() string {
@@ -9248,7 +8867,7 @@ type ChangeAlarmResponse struct {
 
 func (x *ChangeAlarmResponse) Reset() {
 	*x = ChangeAlarmResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9260,7 +8879,7 @@ func (x *ChangeAlarmResponse) String() string {
 func (*ChangeAlarmResponse) ProtoMessage() {}
 
 func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9273,7 +8892,7 @@ func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ChangeAlarmResponse) GetChanged() bool {
@@ -9308,7 +8927,7 @@ type EraseActorRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The actor's whole key, such as `subs/1`.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// As in SendToOwnerRequest. An erasure that waits for one of these handlers fails with `conflict`. Since 0.10.0.
+	// As in SendToOwnerRequest. An erasure that waits for one of these handlers fails with `conflict`.
 	Callers *string `protobuf:"bytes,2,opt,name=callers,proto3,oneof" json:"callers,omitempty"`
 	// Deadline for the erasure to begin, as in PutRequest. A delayed request then cannot erase an actor that was created
 	// again later. The wait for the key's running handler does not count. Nodes before 0.12.0 ignore this.
@@ -9319,7 +8938,7 @@ type EraseActorRequest struct {
 
 func (x *EraseActorRequest) Reset() {
 	*x = EraseActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9331,7 +8950,7 @@ func (x *EraseActorRequest) String() string {
 func (*EraseActorRequest) ProtoMessage() {}
 
 func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9344,7 +8963,7 @@ func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorRequest.ProtoReflect.Descriptor instead.
 func (*EraseActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *EraseActorRequest) GetKey() string {
@@ -9376,10 +8995,10 @@ type EraseActorResponse struct {
 	Alarms uint32 `protobuf:"varint,2,opt,name=alarms,proto3" json:"alarms,omitempty"`
 	// Number of recorded results of calls with an id that this call has erased.
 	Ids uint32 `protobuf:"varint,3,opt,name=ids,proto3" json:"ids,omitempty"`
-	// Number of queued calls that this call has deleted. Absent if there were none, and on nodes before 0.11.0.
+	// Number of queued calls that this call has deleted. Absent if there were none.
 	QueuedCalls *uint32 `protobuf:"varint,4,opt,name=queued_calls,json=queuedCalls,proto3,oneof" json:"queued_calls,omitempty"`
 	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry
-	// has the same result. Absent if the node or the key's owner is older than 0.12.0.
+	// has the same result. Absent if the node or the key's owner runs 0.11.0.
 	Found         *bool `protobuf:"varint,5,opt,name=found,proto3,oneof" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9387,7 +9006,7 @@ type EraseActorResponse struct {
 
 func (x *EraseActorResponse) Reset() {
 	*x = EraseActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9399,7 +9018,7 @@ func (x *EraseActorResponse) String() string {
 func (*EraseActorResponse) ProtoMessage() {}
 
 func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9412,7 +9031,7 @@ func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorResponse.ProtoReflect.Descriptor instead.
 func (*EraseActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *EraseActorResponse) GetHadState() bool {
@@ -9458,7 +9077,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9470,7 +9089,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9483,7 +9102,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 type SchedulesResponse struct {
@@ -9496,7 +9115,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9508,7 +9127,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9521,7 +9140,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -9534,20 +9153,16 @@ func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
 type ScheduleStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The cron expression in effect. Empty if only a `legacy_holder` has run the schedule.
+	// The cron expression in effect.
 	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
 	// Time zone of the expression, such as `Europe/Berlin`.
 	TimeZone string `protobuf:"bytes,3,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
-	// Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at` or a
-	// `legacy_holder`.
+	// Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at`.
 	Next *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	// End of the last run with the outcome `ok`. Absent if there was none.
 	LastSuccess *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=last_success,json=lastSuccess,proto3" json:"last_success,omitempty"`
 	// The last 10 entries of the history, newest first.
 	Runs []*RunStatus `protobuf:"bytes,6,rep,name=runs,proto3" json:"runs,omitempty"`
-	// Address of a node of an older release, without run histories, that holds the schedule's lock. That node's
-	// expression and rules apply, and its runs are not recorded. Empty if there is none.
-	LegacyHolder string `protobuf:"bytes,7,opt,name=legacy_holder,json=legacyHolder,proto3" json:"legacy_holder,omitempty"`
 	// When the schedule was paused. Absent unless it is paused.
 	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=paused_at,json=pausedAt,proto3,oneof" json:"paused_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -9556,7 +9171,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9568,7 +9183,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9581,7 +9196,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -9626,13 +9241,6 @@ func (x *ScheduleStatus) GetRuns() []*RunStatus {
 	return nil
 }
 
-func (x *ScheduleStatus) GetLegacyHolder() string {
-	if x != nil {
-		return x.LegacyHolder
-	}
-	return ""
-}
-
 func (x *ScheduleStatus) GetPausedAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.PausedAt
@@ -9661,7 +9269,7 @@ type RunStatus struct {
 	// Whether the run was requested with RunSchedule or RepeatRun.
 	Manual bool `protobuf:"varint,8,opt,name=manual,proto3" json:"manual,omitempty"`
 	// True if the run repeats a time after which the schedule had reached a later one. Its outcome then counts neither as
-	// the schedule's last success nor as its last failure. Since 0.10.0.
+	// the schedule's last success nor as its last failure.
 	Superseded    *bool `protobuf:"varint,9,opt,name=superseded,proto3,oneof" json:"superseded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9669,7 +9277,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9681,7 +9289,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9694,7 +9302,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -9770,7 +9378,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9782,7 +9390,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9795,7 +9403,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -9815,7 +9423,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9827,7 +9435,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9840,7 +9448,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -9860,7 +9468,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9872,7 +9480,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9885,7 +9493,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -9905,7 +9513,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9917,7 +9525,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9930,7 +9538,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -9952,7 +9560,7 @@ type RepeatRunRequest struct {
 
 func (x *RepeatRunRequest) Reset() {
 	*x = RepeatRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9964,7 +9572,7 @@ func (x *RepeatRunRequest) String() string {
 func (*RepeatRunRequest) ProtoMessage() {}
 
 func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9977,7 +9585,7 @@ func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunRequest.ProtoReflect.Descriptor instead.
 func (*RepeatRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RepeatRunRequest) GetName() string {
@@ -10004,7 +9612,7 @@ type RepeatRunResponse struct {
 
 func (x *RepeatRunResponse) Reset() {
 	*x = RepeatRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10016,7 +9624,7 @@ func (x *RepeatRunResponse) String() string {
 func (*RepeatRunResponse) ProtoMessage() {}
 
 func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10029,7 +9637,7 @@ func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunResponse.ProtoReflect.Descriptor instead.
 func (*RepeatRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RepeatRunResponse) GetRun() *RunStatus {
@@ -10047,7 +9655,7 @@ type SharedSchedulesRequest struct {
 
 func (x *SharedSchedulesRequest) Reset() {
 	*x = SharedSchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10059,7 +9667,7 @@ func (x *SharedSchedulesRequest) String() string {
 func (*SharedSchedulesRequest) ProtoMessage() {}
 
 func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10072,7 +9680,7 @@ func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 type SharedSchedulesResponse struct {
@@ -10085,7 +9693,7 @@ type SharedSchedulesResponse struct {
 
 func (x *SharedSchedulesResponse) Reset() {
 	*x = SharedSchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10097,7 +9705,7 @@ func (x *SharedSchedulesResponse) String() string {
 func (*SharedSchedulesResponse) ProtoMessage() {}
 
 func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10110,7 +9718,7 @@ func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *SharedSchedulesResponse) GetSchedules() []*SharedSchedule {
@@ -10132,7 +9740,7 @@ type SharedSchedule struct {
 
 func (x *SharedSchedule) Reset() {
 	*x = SharedSchedule{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10144,7 +9752,7 @@ func (x *SharedSchedule) String() string {
 func (*SharedSchedule) ProtoMessage() {}
 
 func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10157,7 +9765,7 @@ func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedule.ProtoReflect.Descriptor instead.
 func (*SharedSchedule) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *SharedSchedule) GetName() string {
@@ -10184,7 +9792,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10196,7 +9804,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10209,7 +9817,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -10229,7 +9837,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10241,7 +9849,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10254,7 +9862,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10274,7 +9882,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10286,7 +9894,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10299,7 +9907,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -10319,7 +9927,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10331,7 +9939,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10344,7 +9952,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10364,7 +9972,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10376,7 +9984,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10389,7 +9997,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -10407,7 +10015,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10419,7 +10027,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10432,7 +10040,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 type AcquireRunRequest struct {
@@ -10463,7 +10071,7 @@ type AcquireRunRequest struct {
 	// A new UUID for this call, with which CancelWait ends its wait. Maximum 64 characters.
 	WaitId *string `protobuf:"bytes,11,opt,name=wait_id,json=waitId,proto3,oneof" json:"wait_id,omitempty"`
 	// A new UUID, 16 to 64 characters. Send it in each call until you start a job, and never again: two callers with the
-	// same id could both get the attempt. Nodes before 0.9.0 ignore it.
+	// same id could both get the attempt.
 	AcquisitionId *string `protobuf:"bytes,12,opt,name=acquisition_id,json=acquisitionId,proto3,oneof" json:"acquisition_id,omitempty"`
 	// Whether `time_zone` is only the zone of your process, so a stored zone stays. An empty `time_zone` then means that
 	// your zone has no name. A new schedule is then refused if its times depend on the zone.
@@ -10474,7 +10082,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10486,7 +10094,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10499,7 +10107,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -10614,7 +10222,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10626,7 +10234,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10639,7 +10247,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -10695,7 +10303,7 @@ type AwaitRunsRequest struct {
 
 func (x *AwaitRunsRequest) Reset() {
 	*x = AwaitRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10707,7 +10315,7 @@ func (x *AwaitRunsRequest) String() string {
 func (*AwaitRunsRequest) ProtoMessage() {}
 
 func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10720,7 +10328,7 @@ func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *AwaitRunsRequest) GetSchedules() []*AcquireRunRequest {
@@ -10740,7 +10348,7 @@ type AwaitRunsResponse struct {
 
 func (x *AwaitRunsResponse) Reset() {
 	*x = AwaitRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10752,7 +10360,7 @@ func (x *AwaitRunsResponse) String() string {
 func (*AwaitRunsResponse) ProtoMessage() {}
 
 func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10765,7 +10373,7 @@ func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AwaitRunsResponse) GetDue() []uint32 {
@@ -10789,7 +10397,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10801,7 +10409,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10814,7 +10422,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -10851,7 +10459,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10863,7 +10471,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10876,7 +10484,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -10903,7 +10511,7 @@ type RenewRunsRequest struct {
 
 func (x *RenewRunsRequest) Reset() {
 	*x = RenewRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10915,7 +10523,7 @@ func (x *RenewRunsRequest) String() string {
 func (*RenewRunsRequest) ProtoMessage() {}
 
 func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10928,7 +10536,7 @@ func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RenewRunsRequest) GetRuns() []*RenewRunRequest {
@@ -10948,7 +10556,7 @@ type RenewRunsResponse struct {
 
 func (x *RenewRunsResponse) Reset() {
 	*x = RenewRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10960,7 +10568,7 @@ func (x *RenewRunsResponse) String() string {
 func (*RenewRunsResponse) ProtoMessage() {}
 
 func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10973,7 +10581,7 @@ func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RenewRunsResponse) GetRenewals() []*RunRenewal {
@@ -11000,7 +10608,7 @@ type RunRenewal struct {
 
 func (x *RunRenewal) Reset() {
 	*x = RunRenewal{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11012,7 +10620,7 @@ func (x *RunRenewal) String() string {
 func (*RunRenewal) ProtoMessage() {}
 
 func (x *RunRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11025,7 +10633,7 @@ func (x *RunRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRenewal.ProtoReflect.Descriptor instead.
 func (*RunRenewal) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *RunRenewal) GetLease() *durationpb.Duration {
@@ -11070,7 +10678,6 @@ type FinishRunRequest struct {
 	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	// Whether you judge the `timeout` by your own timer, and report `timed_out` for a job that has exceeded it. The node
 	// then records your outcome even if a failover delays it beyond the timeout. Set the field in each renewal too.
-	// Since 0.9.0. An older node ignores the field in a binary request, and refuses it in JSON.
 	OwnTimer      *bool `protobuf:"varint,5,opt,name=own_timer,json=ownTimer,proto3,oneof" json:"own_timer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11078,7 +10685,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11090,7 +10697,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11103,7 +10710,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -11151,7 +10758,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11163,7 +10770,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11176,7 +10783,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -11201,7 +10808,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11213,7 +10820,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11226,7 +10833,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -11264,7 +10871,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11276,7 +10883,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11289,7 +10896,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -11328,7 +10935,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11340,7 +10947,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11353,7 +10960,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -11400,8 +11007,7 @@ type SpillStatus struct {
 	Lost uint64 `protobuf:"varint,10,opt,name=lost,proto3" json:"lost,omitempty"`
 	// Number of records whose node is known not to respond.
 	OutOfReach uint64 `protobuf:"varint,11,opt,name=out_of_reach,json=outOfReach,proto3" json:"out_of_reach,omitempty"`
-	// Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`. An older node
-	// omits this field and the following ones.
+	// Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`.
 	Handle *string `protobuf:"bytes,12,opt,name=handle,proto3,oneof" json:"handle,omitempty"`
 	// Maximum bytes of a record.
 	MaxRecordBytes *uint32 `protobuf:"varint,13,opt,name=max_record_bytes,json=maxRecordBytes,proto3,oneof" json:"max_record_bytes,omitempty"`
@@ -11415,7 +11021,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11427,7 +11033,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11440,7 +11046,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -11553,7 +11159,7 @@ type SpillTier struct {
 	Records uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
 	// Total bytes of the records.
 	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	// Number of the segments that hold the records. An older node omits it.
+	// Number of the segments that hold the records.
 	Segments      *uint32 `protobuf:"varint,3,opt,name=segments,proto3,oneof" json:"segments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11561,7 +11167,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11573,7 +11179,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11586,7 +11192,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -11621,7 +11227,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11633,7 +11239,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11646,7 +11252,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -11674,7 +11280,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11686,7 +11292,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11699,7 +11305,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -11725,7 +11331,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11737,7 +11343,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11750,7 +11356,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -11768,7 +11374,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11780,7 +11386,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11793,7 +11399,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 type SpillStatsRequest struct {
@@ -11806,7 +11412,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11818,7 +11424,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11831,7 +11437,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -11850,7 +11456,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11862,7 +11468,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11875,7 +11481,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -11896,7 +11502,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11908,7 +11514,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11921,7 +11527,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -11947,7 +11553,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11959,7 +11565,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11972,7 +11578,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -11992,7 +11598,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12004,7 +11610,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12017,7 +11623,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -12036,7 +11642,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12048,7 +11654,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12061,7 +11667,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -12088,7 +11694,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12100,7 +11706,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12113,7 +11719,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -12154,7 +11760,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12166,7 +11772,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12179,7 +11785,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -12203,7 +11809,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12215,7 +11821,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12228,7 +11834,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -12264,7 +11870,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12276,7 +11882,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12289,7 +11895,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -12316,7 +11922,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12328,7 +11934,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12341,7 +11947,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -12359,7 +11965,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12371,7 +11977,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12384,7 +11990,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 type BatchReadsRequest struct {
@@ -12397,7 +12003,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12409,7 +12015,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12422,7 +12028,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -12442,7 +12048,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12454,7 +12060,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12467,7 +12073,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -12487,7 +12093,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12499,7 +12105,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12512,7 +12118,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -12532,7 +12138,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12544,7 +12150,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12557,7 +12163,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -12577,7 +12183,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12589,7 +12195,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12602,7 +12208,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -12622,7 +12228,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12634,7 +12240,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12647,7 +12253,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -12658,7 +12264,7 @@ func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
 }
 
 // Renews 1 to 1,000 locks, or as many permits, and never acquires one. Send it as the first call of BatchClaims, with
-// the method `RenewClaims`. A node before 0.10.0 responds with `send_alone`: then renew each claim by its own call.
+// the method `RenewClaims`.
 type RenewClaimsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Each with `name`, `lease_ms` and `token`.
@@ -12671,7 +12277,7 @@ type RenewClaimsRequest struct {
 
 func (x *RenewClaimsRequest) Reset() {
 	*x = RenewClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12683,7 +12289,7 @@ func (x *RenewClaimsRequest) String() string {
 func (*RenewClaimsRequest) ProtoMessage() {}
 
 func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12696,7 +12302,7 @@ func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsRequest.ProtoReflect.Descriptor instead.
 func (*RenewClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *RenewClaimsRequest) GetLocks() []*AcquireLockRequest {
@@ -12730,7 +12336,7 @@ type RenewClaimsResponse struct {
 
 func (x *RenewClaimsResponse) Reset() {
 	*x = RenewClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12742,7 +12348,7 @@ func (x *RenewClaimsResponse) String() string {
 func (*RenewClaimsResponse) ProtoMessage() {}
 
 func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12755,7 +12361,7 @@ func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsResponse.ProtoReflect.Descriptor instead.
 func (*RenewClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *RenewClaimsResponse) GetLease() *durationpb.Duration {
@@ -12805,7 +12411,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12817,7 +12423,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12830,7 +12436,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -12885,7 +12491,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12897,7 +12503,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12910,7 +12516,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -12994,7 +12600,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13006,7 +12612,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13019,7 +12625,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -13052,7 +12658,7 @@ type AttachRequest struct {
 	// On a node without shards, Attach with such handlers fails with `not_supported`.
 	StateHandlers *StateHandlers `protobuf:"bytes,2,opt,name=state_handlers,json=stateHandlers,proto3" json:"state_handlers,omitempty"`
 	// True: Attach fails in neither case. The node serves the other handlers, and each of these once its prefix exists.
-	// Set it if no caller waits for the error. A node before 0.8.0 ignores it.
+	// Set it if no caller waits for the error.
 	AllowsUnserved *bool `protobuf:"varint,3,opt,name=allows_unserved,json=allowsUnserved,proto3,oneof" json:"allows_unserved,omitempty"`
 	// Whether the client knows AttachResponse.is_worker.
 	KnowsWorkers *bool `protobuf:"varint,4,opt,name=knows_workers,json=knowsWorkers,proto3,oneof" json:"knows_workers,omitempty"`
@@ -13065,7 +12671,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13077,7 +12683,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13090,7 +12696,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -13137,7 +12743,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13149,7 +12755,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13162,7 +12768,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -13182,8 +12788,7 @@ type StateHandler struct {
 	AlarmTimeoutMs uint32 `protobuf:"varint,3,opt,name=alarm_timeout_ms,json=alarmTimeoutMs,proto3" json:"alarm_timeout_ms,omitempty"`
 	// Version of the handler's states. Absent or 0: 1. The handler gets no state whose field `__hedgerow_version` is greater.
 	Version *uint32 `protobuf:"varint,4,opt,name=version,proto3,oneof" json:"version,omitempty"`
-	// Maximum alarms and queued calls of the prefix that run at once in the process. Absent or 0: the node's default. A
-	// node before 0.11.0 counts only alarms.
+	// Maximum alarms and queued calls of the prefix that run at once in the process. Absent or 0: the node's default.
 	MaxConcurrentAlarms *uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3,oneof" json:"max_concurrent_alarms,omitempty"`
 	// The handler's named alarms. They do not depend on `handles_alarm`.
 	NamedAlarms *NamedAlarmHandlers `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
@@ -13198,7 +12803,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13210,7 +12815,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13223,7 +12828,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -13291,7 +12896,7 @@ type MethodNames struct {
 
 func (x *MethodNames) Reset() {
 	*x = MethodNames{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13303,7 +12908,7 @@ func (x *MethodNames) String() string {
 func (*MethodNames) ProtoMessage() {}
 
 func (x *MethodNames) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13316,7 +12921,7 @@ func (x *MethodNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MethodNames.ProtoReflect.Descriptor instead.
 func (*MethodNames) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *MethodNames) GetNames() []string {
@@ -13336,7 +12941,7 @@ type NamedAlarmHandlers struct {
 
 func (x *NamedAlarmHandlers) Reset() {
 	*x = NamedAlarmHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13348,7 +12953,7 @@ func (x *NamedAlarmHandlers) String() string {
 func (*NamedAlarmHandlers) ProtoMessage() {}
 
 func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13361,7 +12966,7 @@ func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandlers.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *NamedAlarmHandlers) GetHandlers() []*NamedAlarmHandler {
@@ -13391,7 +12996,7 @@ type NamedAlarmHandler struct {
 
 func (x *NamedAlarmHandler) Reset() {
 	*x = NamedAlarmHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13403,7 +13008,7 @@ func (x *NamedAlarmHandler) String() string {
 func (*NamedAlarmHandler) ProtoMessage() {}
 
 func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13416,7 +13021,7 @@ func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandler.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *NamedAlarmHandler) GetName() string {
@@ -13472,13 +13077,13 @@ type AttachResponse struct {
 	ShardLockPrefix string `protobuf:"bytes,7,opt,name=shard_lock_prefix,json=shardLockPrefix,proto3" json:"shard_lock_prefix,omitempty"`
 	// Maximum bytes of a message and of a reply.
 	MaxMessageBytes uint32 `protobuf:"varint,8,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
-	// True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
+	// Always true. Clients of 0.11.0 require it.
 	RunsSteps *bool `protobuf:"varint,9,opt,name=runs_steps,json=runsSteps,proto3,oneof" json:"runs_steps,omitempty"`
-	// True confirms StateHandler.version and max_concurrent_alarms. An older node ignores them: detach if the user set one.
+	// Always true. Clients of 0.11.0 require it.
 	ChecksStateVersions *bool `protobuf:"varint,10,opt,name=checks_state_versions,json=checksStateVersions,proto3,oneof" json:"checks_state_versions,omitempty"`
-	// True confirms the roles for streams. An older node ignores them: detach if the user gave a handler of streams.
+	// Always true. Clients of 0.11.0 require it.
 	RelaysStreams *bool `protobuf:"varint,11,opt,name=relays_streams,json=relaysStreams,proto3,oneof" json:"relays_streams,omitempty"`
-	// True confirms StateHandler.named_alarms. A node before 0.8.0 ignores them: detach if the user declared one.
+	// Always true. Clients of 0.11.0 require it.
 	RunsNamedAlarms *bool `protobuf:"varint,12,opt,name=runs_named_alarms,json=runsNamedAlarms,proto3,oneof" json:"runs_named_alarms,omitempty"`
 	// Whether the node runs with `--workers`. The process then only runs steps, for the keys of any node, and any such node
 	// takes its calls. Its one grant has the shard number `shards`, which no key has.
@@ -13489,7 +13094,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13501,7 +13106,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13514,7 +13119,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -13621,7 +13226,7 @@ type RenewAttachmentRequest struct {
 	InUse *Grants `protobuf:"bytes,4,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
 	// The work that the process offers. Absent: none, as when the process closes.
 	Roles *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
-	// The failures of the process's tasks. Absent: none. An older node ignores them.
+	// The failures of the process's tasks. Absent: none.
 	TaskFailures  *TaskFailures `protobuf:"bytes,6,opt,name=task_failures,json=taskFailures,proto3" json:"task_failures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -13629,7 +13234,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13641,7 +13246,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13654,7 +13259,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -13717,7 +13322,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13729,7 +13334,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13742,7 +13347,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -13796,7 +13401,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13808,7 +13413,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13821,7 +13426,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -13886,7 +13491,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13898,7 +13503,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13911,7 +13516,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -13954,7 +13559,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13966,7 +13571,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13979,7 +13584,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -14053,7 +13658,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14065,7 +13670,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14078,7 +13683,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -14120,7 +13725,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14132,7 +13737,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14145,7 +13750,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -14225,7 +13830,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14237,7 +13842,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14250,7 +13855,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -14381,7 +13986,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14393,7 +13998,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14406,7 +14011,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -14441,14 +14046,13 @@ type StepInput struct {
 	IsAlarm bool `protobuf:"varint,3,opt,name=is_alarm,json=isAlarm,proto3" json:"is_alarm,omitempty"`
 	// Time of the key's pending alarm without a name. Absent if there is none, if it has failed, and while it fires.
 	AlarmTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=alarm_time,json=alarmTime,proto3" json:"alarm_time,omitempty"`
-	// Start of the step by the node's clock, in milliseconds since the epoch. An older node omits it: use your own clock.
+	// Start of the step by the node's clock, in milliseconds since the epoch.
 	TimeMs *float64 `protobuf:"fixed64,5,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
 	// With `is_alarm`: the name of the alarm, which the handler has declared. Absent: the alarm without a name.
 	AlarmName *string `protobuf:"bytes,6,opt,name=alarm_name,json=alarmName,proto3,oneof" json:"alarm_name,omitempty"`
 	// Present whenever the handler declares named alarms.
 	NamedAlarms *NamedAlarmTimes `protobuf:"bytes,7,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
-	// Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt. A
-	// node before 0.11.0 omits this field.
+	// Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt.
 	IsQueued      *bool `protobuf:"varint,8,opt,name=is_queued,json=isQueued,proto3,oneof" json:"is_queued,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -14456,7 +14060,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14468,7 +14072,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14481,7 +14085,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -14550,7 +14154,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14562,7 +14166,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14575,7 +14179,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -14596,7 +14200,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14608,7 +14212,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14621,7 +14225,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -14650,8 +14254,7 @@ type StepChange struct {
 	CancelAlarm bool `protobuf:"varint,3,opt,name=cancel_alarm,json=cancelAlarm,proto3" json:"cancel_alarm,omitempty"`
 	// Deletes the state and all alarms. Excludes the other fields.
 	Delete bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
-	// Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`. Set both, since an older
-	// node ignores this field.
+	// Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`.
 	AlarmAtMs *float64 `protobuf:"fixed64,5,opt,name=alarm_at_ms,json=alarmAtMs,proto3,oneof" json:"alarm_at_ms,omitempty"`
 	// The changes of named alarms. The fields above concern only the alarm without a name.
 	NamedAlarms   *NamedAlarmChanges `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
@@ -14661,7 +14264,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14673,7 +14276,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14686,7 +14289,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *StepChange) GetState() string {
@@ -14741,7 +14344,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14753,7 +14356,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14766,7 +14369,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -14790,7 +14393,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14802,7 +14405,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14815,7 +14418,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -14859,7 +14462,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14871,7 +14474,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14884,7 +14487,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *Rejection) GetCode() string {
@@ -14913,7 +14516,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14925,7 +14528,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14938,7 +14541,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -14965,7 +14568,7 @@ type DeliveryResult struct {
 	//	*DeliveryResult_Failure
 	//	*DeliveryResult_Refused
 	Result isDeliveryResult_Result `protobuf_oneof:"result"`
-	// With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
+	// With `failure`: the handler has rejected the message, and the sender gets `rejected`.
 	Rejection *Rejection `protobuf:"bytes,5,opt,name=rejection,proto3" json:"rejection,omitempty"`
 	// With `reply`, for a delivery with a `step`: what the step changes. It must be present, even if it is empty.
 	//
@@ -14983,7 +14586,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14995,7 +14598,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15008,7 +14611,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -15113,7 +14716,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15125,7 +14728,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15138,7 +14741,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
 }
 
 type DetachRequest struct {
@@ -15153,7 +14756,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15165,7 +14768,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15178,7 +14781,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -15203,7 +14806,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15215,7 +14818,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15228,7 +14831,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
 }
 
 type LookUpSharderRequest struct {
@@ -15244,7 +14847,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15256,7 +14859,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15269,7 +14872,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -15303,7 +14906,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15315,7 +14918,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15328,7 +14931,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -15362,7 +14965,7 @@ type ErrorDetail struct {
 	// For `rejected`: the handler's code and text.
 	Rejection *Rejection `protobuf:"bytes,9,opt,name=rejection,proto3" json:"rejection,omitempty"`
 	// Tells errors with one code apart, such as `unknown_method`. docs/reference/errors.md lists the reasons. Treat an
-	// unknown one like `other`, which most errors have. Absent only if a node before 0.9.0 has sent or forwarded the error.
+	// unknown one like `other`, which most errors have.
 	Reason *string `protobuf:"bytes,10,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
 	// The values in the message that a program may need. Absent if there are none.
 	Facts         *ErrorFacts `protobuf:"bytes,11,opt,name=facts,proto3" json:"facts,omitempty"`
@@ -15372,7 +14975,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15384,7 +14987,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15397,7 +15000,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -15497,7 +15100,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15509,7 +15112,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15522,7 +15125,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -15570,7 +15173,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15582,7 +15185,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15595,7 +15198,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -15613,7 +15216,7 @@ type CountQueuedCallsResponse struct {
 	Prefixes []*QueuedCallCounts `protobuf:"bytes,2,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	// The calls whose keys are under no state prefix of any cluster on these tables. Its `prefix` is empty.
 	Unserved *QueuedCallCounts `protobuf:"bytes,3,opt,name=unserved,proto3" json:"unserved,omitempty"`
-	// Absent without `ask_problems`, and on nodes before 0.11.0.
+	// Absent without `ask_problems`.
 	Setup         *InboxSetupReport `protobuf:"bytes,4,opt,name=setup,proto3,oneof" json:"setup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15621,7 +15224,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +15236,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +15249,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -15688,7 +15291,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15700,7 +15303,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15713,7 +15316,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -15738,7 +15341,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15750,7 +15353,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15763,7 +15366,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -15812,7 +15415,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15824,7 +15427,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15837,7 +15440,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -15914,7 +15517,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15926,7 +15529,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15939,7 +15542,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -15989,7 +15592,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16001,7 +15604,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16014,7 +15617,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -16055,7 +15658,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16067,7 +15670,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16080,7 +15683,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -16152,7 +15755,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16164,7 +15767,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16177,7 +15780,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -16227,7 +15830,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16239,7 +15842,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16252,7 +15855,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -16282,7 +15885,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16294,7 +15897,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16307,7 +15910,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -16334,7 +15937,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16346,7 +15949,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16359,7 +15962,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -16377,7 +15980,7 @@ type DiscardQueuedCallsRequest struct {
 	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Deletes all calls of the key, including the rejected ones.
 	All bool `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"`
-	// Deletes the calls of `chosen` whose keys begin with this text. A node before 0.11.0 refuses such a request.
+	// Deletes the calls of `chosen` whose keys begin with this text.
 	Prefix *string `protobuf:"bytes,4,opt,name=prefix,proto3,oneof" json:"prefix,omitempty"`
 	// With `prefix`: the calls to delete.
 	Chosen        *QueuedCallIds `protobuf:"bytes,5,opt,name=chosen,proto3,oneof" json:"chosen,omitempty"`
@@ -16387,7 +15990,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16399,7 +16002,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16412,7 +16015,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -16461,7 +16064,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16473,7 +16076,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16486,7 +16089,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -16506,7 +16109,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16518,7 +16121,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16531,7 +16134,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -16554,7 +16157,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16566,7 +16169,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16579,7 +16182,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -17093,30 +16696,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04feed\x18\x01 \x01(\tR\x04feed\x12'\n" +
 	"\x03add\x18\x02 \x03(\v2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n" +
 	"\x06remove\x18\x03 \x03(\rR\x06remove\"\x14\n" +
-	"\x12ChangeFeedResponse\"\xa8\x01\n" +
-	"\x0fHoldLockRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
-	"\blease_ms\x18\x02 \x01(\rR\aleaseMs\x12-\n" +
-	"\x04wait\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x12\n" +
-	"\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n" +
-	"\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\b\n" +
-	"\x06_label\"Y\n" +
-	"\x10HoldLockResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x12/\n" +
-	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"\x99\x01\n" +
-	"\x14HoldSemaphoreRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n" +
-	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x12\n" +
-	"\x04hold\x18\x05 \x01(\tR\x04hold\"^\n" +
-	"\x15HoldSemaphoreResponse\x12\x14\n" +
-	"\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n" +
-	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"%\n" +
-	"\x0fKeepHoldRequest\x12\x12\n" +
-	"\x04hold\x18\x01 \x01(\tR\x04hold\"C\n" +
-	"\x10KeepHoldResponse\x12/\n" +
-	"\x05lease\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05lease\"\x81\x03\n" +
+	"\x12ChangeFeedResponse\"\x81\x03\n" +
 	"\x12AcquireLockRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\blease_ms\x18\x02 \x01(\rR\aleaseMs\x12-\n" +
@@ -17341,18 +16921,17 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06_found\"\x12\n" +
 	"\x10SchedulesRequest\"N\n" +
 	"\x11SchedulesResponse\x129\n" +
-	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xe1\x02\n" +
+	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xd1\x02\n" +
 	"\x0eScheduleStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
 	"\ttime_zone\x18\x03 \x01(\tR\btimeZone\x12.\n" +
 	"\x04next\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04next\x12=\n" +
 	"\flast_success\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vlastSuccess\x12*\n" +
-	"\x04runs\x18\x06 \x03(\v2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n" +
-	"\rlegacy_holder\x18\a \x01(\tR\flegacyHolder\x12<\n" +
+	"\x04runs\x18\x06 \x03(\v2\x16.hedgerow.v1.RunStatusR\x04runs\x12<\n" +
 	"\tpaused_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampH\x00R\bpausedAt\x88\x01\x01B\f\n" +
 	"\n" +
-	"_paused_at\"\xc9\x02\n" +
+	"_paused_atJ\x04\b\a\x10\bR\rlegacy_holder\"\xc9\x02\n" +
 	"\tRunStatus\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x12\n" +
@@ -17923,7 +17502,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\xb9-\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\xcb+\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -17954,10 +17533,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n" +
 	"\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n" +
 	"\n" +
-	"ChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12I\n" +
-	"\bHoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n" +
-	"\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a\".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n" +
-	"\bKeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n" +
+	"ChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12P\n" +
 	"\vAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n" +
 	"\vReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n" +
 	"\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n" +
@@ -18042,7 +17618,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 249)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -18131,184 +17707,178 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*FeedItem)(nil),                   // 84: hedgerow.v1.FeedItem
 	(*ChangeFeedRequest)(nil),          // 85: hedgerow.v1.ChangeFeedRequest
 	(*ChangeFeedResponse)(nil),         // 86: hedgerow.v1.ChangeFeedResponse
-	(*HoldLockRequest)(nil),            // 87: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),           // 88: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),       // 89: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),      // 90: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),            // 91: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),           // 92: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),         // 93: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),        // 94: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),         // 95: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),        // 96: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),    // 97: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil),   // 98: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),    // 99: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil),   // 100: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),          // 101: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),         // 102: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),              // 103: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),             // 104: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),                // 105: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                   // 106: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),          // 107: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),         // 108: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),        // 109: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),       // 110: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),            // 111: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),           // 112: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),              // 113: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),             // 114: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),                 // 115: hedgerow.v1.ShardOwner
-	(*StatePrefixesRequest)(nil),       // 116: hedgerow.v1.StatePrefixesRequest
-	(*StatePrefixesResponse)(nil),      // 117: hedgerow.v1.StatePrefixesResponse
-	(*StateHistoryTimes)(nil),          // 118: hedgerow.v1.StateHistoryTimes
-	(*AddStatePrefixRequest)(nil),      // 119: hedgerow.v1.AddStatePrefixRequest
-	(*AddStatePrefixResponse)(nil),     // 120: hedgerow.v1.AddStatePrefixResponse
-	(*RemoveStatePrefixRequest)(nil),   // 121: hedgerow.v1.RemoveStatePrefixRequest
-	(*RemoveStatePrefixResponse)(nil),  // 122: hedgerow.v1.RemoveStatePrefixResponse
-	(*AlarmCountsRequest)(nil),         // 123: hedgerow.v1.AlarmCountsRequest
-	(*AlarmCountsResponse)(nil),        // 124: hedgerow.v1.AlarmCountsResponse
-	(*PrefixAlarms)(nil),               // 125: hedgerow.v1.PrefixAlarms
-	(*LateAlarmCause)(nil),             // 126: hedgerow.v1.LateAlarmCause
-	(*AlarmsRequest)(nil),              // 127: hedgerow.v1.AlarmsRequest
-	(*AlarmsResponse)(nil),             // 128: hedgerow.v1.AlarmsResponse
-	(*AlarmStatus)(nil),                // 129: hedgerow.v1.AlarmStatus
-	(*RetryAlarmsRequest)(nil),         // 130: hedgerow.v1.RetryAlarmsRequest
-	(*RetryAlarmsResponse)(nil),        // 131: hedgerow.v1.RetryAlarmsResponse
-	(*SkippedKeys)(nil),                // 132: hedgerow.v1.SkippedKeys
-	(*GetActorRequest)(nil),            // 133: hedgerow.v1.GetActorRequest
-	(*GetActorResponse)(nil),           // 134: hedgerow.v1.GetActorResponse
-	(*DeclaredAlarms)(nil),             // 135: hedgerow.v1.DeclaredAlarms
-	(*ChangeAlarmRequest)(nil),         // 136: hedgerow.v1.ChangeAlarmRequest
-	(*ChangeAlarmResponse)(nil),        // 137: hedgerow.v1.ChangeAlarmResponse
-	(*EraseActorRequest)(nil),          // 138: hedgerow.v1.EraseActorRequest
-	(*EraseActorResponse)(nil),         // 139: hedgerow.v1.EraseActorResponse
-	(*SchedulesRequest)(nil),           // 140: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),          // 141: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),             // 142: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                  // 143: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),        // 144: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),       // 145: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),         // 146: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),        // 147: hedgerow.v1.RunScheduleResponse
-	(*RepeatRunRequest)(nil),           // 148: hedgerow.v1.RepeatRunRequest
-	(*RepeatRunResponse)(nil),          // 149: hedgerow.v1.RepeatRunResponse
-	(*SharedSchedulesRequest)(nil),     // 150: hedgerow.v1.SharedSchedulesRequest
-	(*SharedSchedulesResponse)(nil),    // 151: hedgerow.v1.SharedSchedulesResponse
-	(*SharedSchedule)(nil),             // 152: hedgerow.v1.SharedSchedule
-	(*PauseScheduleRequest)(nil),       // 153: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),      // 154: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),      // 155: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),     // 156: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),      // 157: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),     // 158: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),          // 159: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),         // 160: hedgerow.v1.AcquireRunResponse
-	(*AwaitRunsRequest)(nil),           // 161: hedgerow.v1.AwaitRunsRequest
-	(*AwaitRunsResponse)(nil),          // 162: hedgerow.v1.AwaitRunsResponse
-	(*RenewRunRequest)(nil),            // 163: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),           // 164: hedgerow.v1.RenewRunResponse
-	(*RenewRunsRequest)(nil),           // 165: hedgerow.v1.RenewRunsRequest
-	(*RenewRunsResponse)(nil),          // 166: hedgerow.v1.RenewRunsResponse
-	(*RunRenewal)(nil),                 // 167: hedgerow.v1.RunRenewal
-	(*FinishRunRequest)(nil),           // 168: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),          // 169: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),          // 170: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),                // 171: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),         // 172: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),                // 173: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                  // 174: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),           // 175: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),          // 176: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),          // 177: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),         // 178: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),          // 179: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),         // 180: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),           // 181: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),          // 182: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),           // 183: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),          // 184: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),         // 185: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),        // 186: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),          // 187: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),         // 188: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),           // 189: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),          // 190: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),          // 191: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),         // 192: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),         // 193: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),        // 194: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),         // 195: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),        // 196: hedgerow.v1.BatchClaimsResponse
-	(*RenewClaimsRequest)(nil),         // 197: hedgerow.v1.RenewClaimsRequest
-	(*RenewClaimsResponse)(nil),        // 198: hedgerow.v1.RenewClaimsResponse
-	(*BatchedCall)(nil),                // 199: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),              // 200: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),               // 201: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),              // 202: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),              // 203: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),               // 204: hedgerow.v1.StateHandler
-	(*MethodNames)(nil),                // 205: hedgerow.v1.MethodNames
-	(*NamedAlarmHandlers)(nil),         // 206: hedgerow.v1.NamedAlarmHandlers
-	(*NamedAlarmHandler)(nil),          // 207: hedgerow.v1.NamedAlarmHandler
-	(*AttachResponse)(nil),             // 208: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),     // 209: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),               // 210: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),    // 211: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                     // 212: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),               // 213: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),     // 214: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),    // 215: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                   // 216: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 217: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 218: hedgerow.v1.StepInput
-	(*NamedAlarmTimes)(nil),            // 219: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 220: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 221: hedgerow.v1.StepChange
-	(*NamedAlarmChanges)(nil),          // 222: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 223: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 224: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 225: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 226: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 227: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 228: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 229: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 230: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 231: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 232: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 233: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 234: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 235: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 236: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 237: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 238: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 239: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 240: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 241: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 242: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 243: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 244: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 245: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 246: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 247: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 248: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 249: hedgerow.v1.LostRecords
-	nil,                                // 250: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 251: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 252: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 253: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 254: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 255: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 256: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 257: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 258: google.protobuf.Duration
+	(*AcquireLockRequest)(nil),         // 87: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),        // 88: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),         // 89: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),        // 90: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),    // 91: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),   // 92: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),    // 93: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),   // 94: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),          // 95: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),         // 96: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),              // 97: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),             // 98: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),                // 99: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                   // 100: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),          // 101: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),         // 102: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),        // 103: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),       // 104: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),            // 105: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),           // 106: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),              // 107: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),             // 108: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                 // 109: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),       // 110: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),      // 111: hedgerow.v1.StatePrefixesResponse
+	(*StateHistoryTimes)(nil),          // 112: hedgerow.v1.StateHistoryTimes
+	(*AddStatePrefixRequest)(nil),      // 113: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),     // 114: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),   // 115: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil),  // 116: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),         // 117: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),        // 118: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),               // 119: hedgerow.v1.PrefixAlarms
+	(*LateAlarmCause)(nil),             // 120: hedgerow.v1.LateAlarmCause
+	(*AlarmsRequest)(nil),              // 121: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),             // 122: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),                // 123: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),         // 124: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),        // 125: hedgerow.v1.RetryAlarmsResponse
+	(*SkippedKeys)(nil),                // 126: hedgerow.v1.SkippedKeys
+	(*GetActorRequest)(nil),            // 127: hedgerow.v1.GetActorRequest
+	(*GetActorResponse)(nil),           // 128: hedgerow.v1.GetActorResponse
+	(*DeclaredAlarms)(nil),             // 129: hedgerow.v1.DeclaredAlarms
+	(*ChangeAlarmRequest)(nil),         // 130: hedgerow.v1.ChangeAlarmRequest
+	(*ChangeAlarmResponse)(nil),        // 131: hedgerow.v1.ChangeAlarmResponse
+	(*EraseActorRequest)(nil),          // 132: hedgerow.v1.EraseActorRequest
+	(*EraseActorResponse)(nil),         // 133: hedgerow.v1.EraseActorResponse
+	(*SchedulesRequest)(nil),           // 134: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),          // 135: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),             // 136: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                  // 137: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),        // 138: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),       // 139: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),         // 140: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),        // 141: hedgerow.v1.RunScheduleResponse
+	(*RepeatRunRequest)(nil),           // 142: hedgerow.v1.RepeatRunRequest
+	(*RepeatRunResponse)(nil),          // 143: hedgerow.v1.RepeatRunResponse
+	(*SharedSchedulesRequest)(nil),     // 144: hedgerow.v1.SharedSchedulesRequest
+	(*SharedSchedulesResponse)(nil),    // 145: hedgerow.v1.SharedSchedulesResponse
+	(*SharedSchedule)(nil),             // 146: hedgerow.v1.SharedSchedule
+	(*PauseScheduleRequest)(nil),       // 147: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),      // 148: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),      // 149: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),     // 150: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),      // 151: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),     // 152: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),          // 153: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),         // 154: hedgerow.v1.AcquireRunResponse
+	(*AwaitRunsRequest)(nil),           // 155: hedgerow.v1.AwaitRunsRequest
+	(*AwaitRunsResponse)(nil),          // 156: hedgerow.v1.AwaitRunsResponse
+	(*RenewRunRequest)(nil),            // 157: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),           // 158: hedgerow.v1.RenewRunResponse
+	(*RenewRunsRequest)(nil),           // 159: hedgerow.v1.RenewRunsRequest
+	(*RenewRunsResponse)(nil),          // 160: hedgerow.v1.RenewRunsResponse
+	(*RunRenewal)(nil),                 // 161: hedgerow.v1.RunRenewal
+	(*FinishRunRequest)(nil),           // 162: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),          // 163: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),          // 164: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),                // 165: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),         // 166: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),                // 167: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                  // 168: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),           // 169: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),          // 170: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),          // 171: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),         // 172: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),          // 173: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),         // 174: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),           // 175: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),          // 176: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),           // 177: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),          // 178: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),         // 179: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),        // 180: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),          // 181: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),         // 182: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),           // 183: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),          // 184: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),          // 185: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),         // 186: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),         // 187: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),        // 188: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),         // 189: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),        // 190: hedgerow.v1.BatchClaimsResponse
+	(*RenewClaimsRequest)(nil),         // 191: hedgerow.v1.RenewClaimsRequest
+	(*RenewClaimsResponse)(nil),        // 192: hedgerow.v1.RenewClaimsResponse
+	(*BatchedCall)(nil),                // 193: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),              // 194: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),               // 195: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),              // 196: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),              // 197: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),               // 198: hedgerow.v1.StateHandler
+	(*MethodNames)(nil),                // 199: hedgerow.v1.MethodNames
+	(*NamedAlarmHandlers)(nil),         // 200: hedgerow.v1.NamedAlarmHandlers
+	(*NamedAlarmHandler)(nil),          // 201: hedgerow.v1.NamedAlarmHandler
+	(*AttachResponse)(nil),             // 202: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),     // 203: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),               // 204: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),    // 205: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                     // 206: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),               // 207: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),     // 208: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),    // 209: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                   // 210: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),            // 211: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 212: hedgerow.v1.StepInput
+	(*NamedAlarmTimes)(nil),            // 213: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 214: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 215: hedgerow.v1.StepChange
+	(*NamedAlarmChanges)(nil),          // 216: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 217: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 218: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 219: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 220: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 221: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 222: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 223: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 224: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 225: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 226: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 227: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 228: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 229: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 230: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 231: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 232: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 233: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 234: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 235: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 236: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 237: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 238: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 239: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 240: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 241: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 242: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 243: hedgerow.v1.LostRecords
+	nil,                                // 244: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 245: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 246: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 247: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 248: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 249: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 250: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 251: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 252: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	257, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	251, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -18319,45 +17889,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	258, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	252, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	250, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	244, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	258, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	252, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	251, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	251, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	258, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	257, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	251, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	252, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	251, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	251, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	251, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	251, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	251, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	257, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	258, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	251, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	252, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	257, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	257, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	258, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	251, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	251, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	252, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	251, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	245, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	252, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	246, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	253, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	247, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	258, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	252, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -18366,7 +17936,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	258, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	252, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -18374,316 +17944,305 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	74,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
 	79,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
 	83,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	232, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	226, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
 	71,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
 	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	258, // 74: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	258, // 75: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	258, // 76: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	258, // 77: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	258, // 78: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	258, // 79: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	258, // 80: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	258, // 81: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	258, // 82: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	258, // 83: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	258, // 84: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	258, // 85: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	105, // 86: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	105, // 87: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	106, // 88: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	106, // 89: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	258, // 90: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	258, // 91: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	257, // 92: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	106, // 93: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	258, // 94: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	106, // 95: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	258, // 96: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	115, // 97: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	118, // 98: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	254, // 99: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	125, // 100: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
-	126, // 101: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
-	0,   // 102: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
-	129, // 103: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	0,   // 104: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	257, // 105: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	132, // 106: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
-	35,  // 107: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
-	129, // 108: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	135, // 109: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	257, // 110: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
-	129, // 111: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
-	129, // 112: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	257, // 113: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
-	142, // 114: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	257, // 115: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	257, // 116: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	143, // 117: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	257, // 118: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	257, // 119: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	257, // 120: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	257, // 121: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	143, // 122: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	143, // 123: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	257, // 124: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
-	143, // 125: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	152, // 126: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
-	142, // 127: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	142, // 128: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	258, // 129: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	258, // 130: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	143, // 131: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	258, // 132: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	159, // 133: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	258, // 134: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	163, // 135: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
-	167, // 136: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	258, // 137: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
-	143, // 138: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	171, // 139: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	258, // 140: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	173, // 141: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	174, // 142: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	174, // 143: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	174, // 144: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	174, // 145: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	171, // 146: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	173, // 147: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	171, // 148: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	173, // 149: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	173, // 150: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
-	58,  // 151: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
-	58,  // 152: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	199, // 153: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 154: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	199, // 155: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 156: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	199, // 157: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 158: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	93,  // 159: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
-	97,  // 160: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	258, // 161: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
-	201, // 162: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	232, // 163: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	203, // 164: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	204, // 165: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	206, // 166: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
-	205, // 167: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
-	207, // 168: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	258, // 169: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	212, // 170: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	213, // 171: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	210, // 172: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	212, // 173: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	258, // 174: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	258, // 175: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	258, // 176: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	255, // 177: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	216, // 178: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	19,  // 179: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 180: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	218, // 181: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	217, // 182: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	256, // 183: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	257, // 184: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	219, // 185: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	220, // 186: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	222, // 187: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	223, // 188: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	226, // 189: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	224, // 190: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	221, // 191: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	19,  // 192: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	249, // 193: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	224, // 194: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	233, // 195: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	238, // 196: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	238, // 197: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	236, // 198: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	237, // 199: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	241, // 200: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	257, // 201: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	241, // 202: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	247, // 203: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 204: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 205: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 206: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 207: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 208: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 209: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 210: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 211: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 212: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 213: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 214: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 215: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 216: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 217: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 218: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 219: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 220: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 221: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 222: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 223: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 224: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 225: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 226: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 227: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 228: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 229: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 230: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 231: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	89,  // 232: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	91,  // 233: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	93,  // 234: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	95,  // 235: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	97,  // 236: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	99,  // 237: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	101, // 238: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	103, // 239: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	107, // 240: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	109, // 241: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	111, // 242: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	113, // 243: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	116, // 244: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	119, // 245: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	121, // 246: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	123, // 247: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	127, // 248: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	130, // 249: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	140, // 250: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	144, // 251: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	146, // 252: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	153, // 253: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	155, // 254: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	157, // 255: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	159, // 256: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	163, // 257: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	168, // 258: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	170, // 259: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	175, // 260: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	177, // 261: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	179, // 262: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	181, // 263: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	183, // 264: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	185, // 265: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	187, // 266: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	189, // 267: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	191, // 268: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	193, // 269: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	195, // 270: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	202, // 271: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	209, // 272: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	214, // 273: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	225, // 274: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	228, // 275: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	230, // 276: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	161, // 277: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	165, // 278: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	148, // 279: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	150, // 280: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	133, // 281: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	136, // 282: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	138, // 283: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	234, // 284: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	239, // 285: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	242, // 286: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	246, // 287: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	244, // 288: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	3,   // 289: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 290: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 291: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 292: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 293: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 294: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 295: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 296: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 297: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 298: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 299: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 300: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 301: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 302: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 303: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 304: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 305: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 306: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 307: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 308: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 309: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 310: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 311: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 312: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 313: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 314: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 315: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 316: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	90,  // 317: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	92,  // 318: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	94,  // 319: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	96,  // 320: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	98,  // 321: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	100, // 322: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	102, // 323: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	104, // 324: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	108, // 325: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	110, // 326: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	112, // 327: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	114, // 328: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	117, // 329: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	120, // 330: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	122, // 331: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	124, // 332: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	128, // 333: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	131, // 334: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	141, // 335: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	145, // 336: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	147, // 337: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	154, // 338: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	156, // 339: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	158, // 340: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	160, // 341: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	164, // 342: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	169, // 343: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	172, // 344: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	176, // 345: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	178, // 346: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	180, // 347: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	182, // 348: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	184, // 349: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	186, // 350: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	188, // 351: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	190, // 352: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	192, // 353: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	194, // 354: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	196, // 355: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	208, // 356: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	211, // 357: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	215, // 358: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	227, // 359: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	229, // 360: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	231, // 361: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	162, // 362: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	166, // 363: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	149, // 364: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	151, // 365: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	134, // 366: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	137, // 367: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	139, // 368: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	235, // 369: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	240, // 370: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	243, // 371: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	248, // 372: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	245, // 373: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	289, // [289:374] is the sub-list for method output_type
-	204, // [204:289] is the sub-list for method input_type
-	204, // [204:204] is the sub-list for extension type_name
-	204, // [204:204] is the sub-list for extension extendee
-	0,   // [0:204] is the sub-list for field type_name
+	252, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	252, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	252, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	252, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	252, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	252, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	252, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	99,  // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	99,  // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	100, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	100, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	252, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	252, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	251, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	100, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	252, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	100, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	252, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	109, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	112, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
+	248, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	119, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	120, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
+	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
+	123, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
+	251, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	126, // 101: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
+	35,  // 102: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
+	123, // 103: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	129, // 104: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
+	251, // 105: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	123, // 106: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
+	123, // 107: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
+	251, // 108: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	136, // 109: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	251, // 110: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	251, // 111: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	137, // 112: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	251, // 113: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	251, // 114: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	251, // 115: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	251, // 116: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	137, // 117: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	137, // 118: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	251, // 119: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	137, // 120: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	146, // 121: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
+	136, // 122: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	136, // 123: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	252, // 124: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	252, // 125: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	137, // 126: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	252, // 127: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	153, // 128: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
+	252, // 129: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	157, // 130: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
+	161, // 131: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
+	252, // 132: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	137, // 133: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	165, // 134: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	252, // 135: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	167, // 136: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	168, // 137: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	168, // 138: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	168, // 139: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	168, // 140: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	165, // 141: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	167, // 142: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	165, // 143: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	167, // 144: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	167, // 145: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	58,  // 146: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	58,  // 147: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	193, // 148: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	194, // 149: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	193, // 150: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	194, // 151: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	193, // 152: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	194, // 153: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	87,  // 154: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
+	91,  // 155: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
+	252, // 156: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	195, // 157: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	226, // 158: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	197, // 159: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	198, // 160: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	200, // 161: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
+	199, // 162: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
+	201, // 163: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
+	252, // 164: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	206, // 165: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	207, // 166: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	204, // 167: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	206, // 168: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	252, // 169: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	252, // 170: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	252, // 171: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	249, // 172: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	210, // 173: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	19,  // 174: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 175: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	212, // 176: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	211, // 177: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	250, // 178: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	251, // 179: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	213, // 180: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	214, // 181: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	216, // 182: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	217, // 183: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	220, // 184: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	218, // 185: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	215, // 186: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	19,  // 187: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	243, // 188: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	218, // 189: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	227, // 190: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	232, // 191: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	232, // 192: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	230, // 193: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	231, // 194: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	235, // 195: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	251, // 196: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	235, // 197: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	241, // 198: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 199: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	22,  // 200: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	25,  // 201: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	29,  // 202: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	31,  // 203: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	33,  // 204: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	38,  // 205: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	36,  // 206: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	41,  // 207: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	43,  // 208: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	45,  // 209: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	47,  // 210: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	49,  // 211: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	51,  // 212: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	54,  // 213: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	59,  // 214: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	62,  // 215: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	64,  // 216: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	66,  // 217: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	69,  // 218: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	20,  // 219: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	71,  // 220: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	73,  // 221: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	75,  // 222: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	78,  // 223: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	80,  // 224: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	85,  // 225: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	87,  // 226: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	89,  // 227: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	91,  // 228: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	93,  // 229: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	95,  // 230: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	97,  // 231: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	101, // 232: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	103, // 233: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	105, // 234: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	107, // 235: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	110, // 236: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	113, // 237: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	115, // 238: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	117, // 239: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	121, // 240: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	124, // 241: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	134, // 242: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	138, // 243: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	140, // 244: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	147, // 245: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	149, // 246: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	151, // 247: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	153, // 248: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	157, // 249: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	162, // 250: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	164, // 251: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	169, // 252: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	171, // 253: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	173, // 254: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	175, // 255: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	177, // 256: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	179, // 257: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	181, // 258: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	183, // 259: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	185, // 260: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	187, // 261: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	189, // 262: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	196, // 263: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	203, // 264: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	208, // 265: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	219, // 266: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	222, // 267: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	224, // 268: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	155, // 269: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	159, // 270: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	142, // 271: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	144, // 272: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	127, // 273: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	130, // 274: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	132, // 275: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	228, // 276: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	233, // 277: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	236, // 278: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	240, // 279: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	238, // 280: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	3,   // 281: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	24,  // 282: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	28,  // 283: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	30,  // 284: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	32,  // 285: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	34,  // 286: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	39,  // 287: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	37,  // 288: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	42,  // 289: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	44,  // 290: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	46,  // 291: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	48,  // 292: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	50,  // 293: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	53,  // 294: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	56,  // 295: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	61,  // 296: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	63,  // 297: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	65,  // 298: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	67,  // 299: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	70,  // 300: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	21,  // 301: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	72,  // 302: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	74,  // 303: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	77,  // 304: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	79,  // 305: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	81,  // 306: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	86,  // 307: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	88,  // 308: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	90,  // 309: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	92,  // 310: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	94,  // 311: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	96,  // 312: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	98,  // 313: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	102, // 314: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	104, // 315: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	106, // 316: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	108, // 317: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	111, // 318: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	114, // 319: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	116, // 320: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	118, // 321: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	122, // 322: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	125, // 323: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	135, // 324: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	139, // 325: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	141, // 326: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	148, // 327: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	150, // 328: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	152, // 329: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	154, // 330: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	158, // 331: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	163, // 332: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	166, // 333: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	170, // 334: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	172, // 335: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	174, // 336: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	176, // 337: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	178, // 338: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	180, // 339: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	182, // 340: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	184, // 341: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	186, // 342: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	188, // 343: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	190, // 344: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	202, // 345: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	205, // 346: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	209, // 347: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	221, // 348: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	223, // 349: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	225, // 350: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	156, // 351: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	160, // 352: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	143, // 353: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	145, // 354: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	128, // 355: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	131, // 356: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	133, // 357: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	229, // 358: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	234, // 359: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	237, // 360: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	242, // 361: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	239, // 362: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	281, // [281:363] is the sub-list for method output_type
+	199, // [199:281] is the sub-list for method input_type
+	199, // [199:199] is the sub-list for extension type_name
+	199, // [199:199] is the sub-list for extension extendee
+	0,   // [0:199] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -18743,67 +18302,66 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*FeedItem_Topic)(nil),
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[85].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[89].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[91].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[97].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[101].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[115].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[109].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[111].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[117].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[118].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[119].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[121].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[125].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[127].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[129].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[132].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[126].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{
 		(*ChangeAlarmRequest_Retry)(nil),
 		(*ChangeAlarmRequest_Set)(nil),
 		(*ChangeAlarmRequest_Cancel)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[141].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[157].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[130].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[155].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[165].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[169].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[172].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[198].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[192].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[194].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[196].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[199].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[200].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[203].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[206].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[209].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[211].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[216].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[219].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[221].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[208].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[210].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[213].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[215].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[218].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[230].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[233].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[240].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[226].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[234].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[238].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   255,
+			NumMessages:   249,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

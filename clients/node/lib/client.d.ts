@@ -490,10 +490,7 @@ interface MemberInfo {
     readonly state: PeerStateName;
     /** The member did not respond recently. It is removed unless it refutes the suspicion. */
     readonly suspect: boolean;
-    /**
-     * The member's release, such as 0.2.0, or `hedge`. Undefined while unknown, and for an older release that reports
-     * none.
-     */
+    /** The member's release, such as 0.12.0, or `hedge`. Undefined while unknown. */
     readonly release?: string | undefined;
     /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
     readonly passive?: true | undefined;
@@ -604,10 +601,7 @@ declare const ERROR_CODES: {
     readonly not_acquired: {
         readonly http: 504;
     };
-    /**
-     * The spill store exists with another limit. Leaders of the older release 0.1.0 (3ca1cb9) also send this code for
-     * semaphores. Nothing was done.
-     */
+    /** The spill store exists with another limit. Nothing was done. */
     readonly other_limit: {
         readonly http: 409;
     };
@@ -918,10 +912,10 @@ interface RunInfo {
 }
 interface ScheduleInfo {
     readonly name: string;
-    /** The cron expression. Empty if only nodes of an older release without histories have run the schedule. */
+    /** The cron expression. */
     readonly cron: string;
     readonly timeZone: string;
-    /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt` or `legacyHolder`. */
+    /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt`. */
     readonly next: Date | null;
     /** When `pauseSchedule` paused the schedule; null unless it is paused. */
     readonly pausedAt: Date | null;
@@ -929,11 +923,6 @@ interface ScheduleInfo {
     readonly lastSuccess: Date | null;
     /** The last 10 entries of the history, newest first. */
     readonly runs: readonly RunInfo[];
-    /**
-     * Address of a node of an older release without histories that holds the schedule's lock; else null. That node's
-     * expression and rules apply, and its runs are not recorded.
-     */
-    readonly legacyHolder: string | null;
 }
 
 /**
@@ -1306,7 +1295,7 @@ interface Cluster extends AsyncDisposable {
      * schedule's next time.
      *
      * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
-     * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+     * within 5 s.
      *
      * @example
      * for (const { name, runs } of await cluster.schedules()) {
@@ -1319,7 +1308,7 @@ interface Cluster extends AsyncDisposable {
      * but is not retried. Times within the pause are recorded as `skipped`. `runSchedule` still runs the job. Returns the
      * schedule. A second call changes nothing.
      *
-     * Throws `not_found` for an unknown schedule, and `not_supported` while a member has a release before 0.5.0.
+     * Throws `not_found` for an unknown schedule.
      *
      * @example
      * for (const { name, runs } of await cluster.schedules()) {
@@ -1356,21 +1345,6 @@ interface Cluster extends AsyncDisposable {
      * for (const { address, state, suspect } of await cluster.listMembers()) console.log(address, state, suspect);
      */
     listMembers(options?: CallOptions): Promise<MemberInfo[]>;
-}
-/** A client of a cluster. Its locks, permits and ephemeral keys last until it closes, even if nodes stop meanwhile. */
-interface ClusterClient extends Cluster {
-    /**
-     * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. The signals of
-     * held locks and permits abort, and their work has 5 s to end. Otherwise the lock or permit is left to expire. A job,
-     * task or handler that awaits `close` continues at once, and other such work must not await it. Later calls
-     * throw `stopped`. Idempotent. Disposing does the same.
-     *
-     * @example
-     * const client = connect("http://127.0.0.1:9090");
-     * await client.put("greeting", "hello");
-     * await client.close();
-     */
-    close(): Promise<void>;
 }
 
 /** One term of this node as leader. Pass it to `put` as `fence`. */
@@ -1691,7 +1665,7 @@ type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Re
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
 /** The methods of an actor, by name. */
-interface ActorMethods$1<State, AlarmName extends string = string> {
+interface ActorMethods<State, AlarmName extends string = string> {
     readonly [name: string]: {
         (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
@@ -1699,7 +1673,7 @@ interface ActorMethods$1<State, AlarmName extends string = string> {
     };
 }
 /** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
-interface Actor<State extends object, Methods = ActorMethods$1<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
+interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
     /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
     readonly prefix: string;
     /** The methods that callers can use, each declared with `method`. */
@@ -1722,6 +1696,23 @@ interface ErasedActor {
     readonly ids: number;
     /** Number of deleted queued calls. Absent if there were none, and before 0.11.0. */
     readonly queuedCalls?: number;
+}
+
+/** The erasure of actors, which each client has. */
+interface ActorEraser {
+    /**
+     * Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id. It waits
+     * for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry of a call
+     * with an id, so stop its callers first. A handler that awaits its own key's erasure gets `conflict`.
+     *
+     * Throws `invalid_argument` for a key that is no actor. After any other error the actor may be partly erased: call it
+     * again. The result counts only the rows that the last attempt has found.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * const { found } = await client.eraseActor("games/7"); // false after a typing mistake
+     */
+    eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
 }
 
 /** The four tiers of records, in the order in which they are filled. */
@@ -1942,11 +1933,8 @@ interface ClientSpillWriter extends SpillWriter {
     close(): Promise<void>;
 }
 
-/**
- * The result of `connect`: a `ClusterClient` with the library's streams and spill stores. All of these methods but
- * `broadcastStream` throw `not_supported` at a node before 0.7.0.
- */
-interface ConnectedClient extends ClusterClient {
+/** The result of `connect`. Its locks, permits and ephemeral keys last until it closes, even if nodes stop meanwhile. */
+interface ConnectedClient extends Cluster, ActorEraser {
     /**
      * Like `broadcast`, but yields each reply as it arrives. The message leaves when the loop begins.
      *
@@ -2002,6 +1990,18 @@ interface ConnectedClient extends ClusterClient {
      * const store = await connected.findSpill(handle); // in any process
      */
     findSpill(nameOrHandle: string, options?: CallOptions): Promise<ClientSpillStore>;
+    /**
+     * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. The signals of
+     * held locks and permits abort, and their work has 5 s to end. Otherwise the lock or permit is left to expire. A job,
+     * task or handler that awaits `close` continues at once, and other such work must not await it. Later calls
+     * throw `stopped`. Idempotent. Disposing does the same.
+     *
+     * @example
+     * const client = connect("http://127.0.0.1:9090");
+     * await client.put("greeting", "hello");
+     * await client.close();
+     */
+    close(): Promise<void>;
 }
 
 /**
@@ -2013,7 +2013,7 @@ interface ConnectedClient extends ClusterClient {
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
  */
-interface AttachedNode extends ClusterMember, ClusterClient {
+interface AttachedClient extends ClusterMember, ConnectedClient {
     /**
      * Asks the node which member should own a key; null if it knows none. Throws `not_supported` without `--shards`.
      *
@@ -2023,9 +2023,6 @@ interface AttachedNode extends ClusterMember, ClusterClient {
     ownerOf(key: string, options?: CallOptions): Promise<MemberInfo | null>;
     /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
     readonly sharder: AttachedSharder;
-}
-/** The result of `attach`: an `AttachedNode` with the streams and spill stores of a `ConnectedClient`. */
-interface AttachedClient extends AttachedNode, ConnectedClient {
     /**
      * Whether the node has once accepted all work of this process, such as each actor's prefix. It then stays true, also
      * in an outage. With `background`, use it for the readiness probe.
@@ -2083,24 +2080,6 @@ interface AttachHandlers {
     readonly actors?: Actors | undefined;
     /** Called when this process may have missed a broadcast. Drop your caches here. */
     readonly onGap?: (() => unknown) | undefined;
-}
-
-/** The erasure of actors, which the results of `connect` and `attach` have beside their other methods. */
-interface ActorEraser {
-    /**
-     * Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id. It waits
-     * for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry of a call
-     * with an id, so stop its callers first. A handler that awaits its own key's erasure gets `conflict`.
-     *
-     * Throws `invalid_argument` for a key that is no actor, and `not_supported` if the node or the key's owner is older
-     * than 0.9.0. After any other error the actor may be partly erased: call it again. The result counts only the rows that
-     * the last attempt has found.
-     *
-     * @example
-     * await using client = connect("http://127.0.0.1:9090");
-     * const { found } = await client.eraseActor("games/7"); // false after a typing mistake
-     */
-    eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
 }
 
 /**
@@ -2166,7 +2145,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * });
  * await attach("http://127.0.0.1:9090", { actors: [Counter] });
  */
-declare function actor<State extends object, Methods extends ActorMethods$1<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
+declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
@@ -2343,13 +2322,11 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      */
     members: MemberStatus[];
     /**
-     * Absent on nodes of the early 0.1.0.
-     *
      * @generated from field: hedgerow.v1.NodeSettings settings = 6;
      */
     settings?: NodeSettings | undefined;
     /**
-     * Absent without `ask_members`, and on nodes of the early 0.1.0.
+     * Absent without `ask_members`.
      *
      * @generated from field: hedgerow.v1.ClusterReport cluster = 7;
      */
@@ -2369,28 +2346,27 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
     goLeader: string;
     /**
      * A time that the log's clock has reached, for `PutRequest.valid_until`. Absent without `ask_log_time`, without a
-     * log, and on nodes before 0.3.0.
+     * log.
      *
      * @generated from field: google.protobuf.Timestamp log_time = 10;
      */
     logTime?: Timestamp | undefined;
     /**
-     * Reason why the node is not ready, as `/readyz` gives it. Absent if the node is ready, without `ask_readiness`, and
-     * on nodes before 0.3.0.
+     * Reason why the node is not ready, as `/readyz` gives it. Absent if the node is ready, without `ask_readiness`.
      *
      * @generated from field: optional string problem = 11;
      */
     problem?: string | undefined;
     /**
      * This node's attached processes, and with `ask_processes` those of all members. Absent if none of these nodes is
-     * known to run with `--attach`, and on nodes before 0.5.0.
+     * known to run with `--attach`.
      *
      * @generated from field: optional hedgerow.v1.AttachReport attach = 12;
      */
     attach?: AttachReport | undefined;
     /**
      * The handlers that only some processes of the cluster have, the worst first. Maximum 5. Members that do not respond
-     * or run a release before 0.7.0 are not compared. Empty without `ask_processes`, and on such nodes.
+     * are not compared. Empty without `ask_processes`.
      *
      * @generated from field: repeated hedgerow.v1.HandlerGap handler_gaps = 13;
      */
@@ -2411,8 +2387,8 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
     workers?: WorkerReport | undefined;
     /**
      * Identifies the table in which this node looks for queued calls, until the database's server restarts. It is the
-     * SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as `shop.hedgerow."logtable_inbox"`.
-     * Empty if the store has no queued calls. Absent without `ask_inbox`, and on nodes before 0.11.0.
+     * SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as
+     * `shop.hedgerow."logtable_inbox"`. Empty if the store has no queued calls. Absent without `ask_inbox`.
      *
      * @generated from field: optional string inbox_id = 16;
      */
@@ -2585,7 +2561,7 @@ type AttachReport = Message<"hedgerow.v1.AttachReport"> & {
      */
     shardsWithoutOwner: number;
     /**
-     * Whether the cluster has a state prefix. Absent on nodes before 0.11.0.
+     * Whether the cluster has a state prefix.
      *
      * @generated from field: optional bool has_state_prefixes = 3;
      */
@@ -2619,7 +2595,7 @@ type NodeProcesses = Message<"hedgerow.v1.NodeProcesses"> & {
      */
     error: string;
     /**
-     * Absent if no handler has failed since the node's start, and on nodes before 0.6.0.
+     * Absent if no handler has failed since the node's start.
      *
      * @generated from field: optional hedgerow.v1.HandlerFailure last_handler_failure = 4;
      */
@@ -2673,7 +2649,7 @@ type HandlerFailure = Message<"hedgerow.v1.HandlerFailure"> & {
      */
     count: bigint;
     /**
-     * The key, if the kind is `key`. Absent from a node before 0.8.0, like the next two fields.
+     * The key, if the kind is `key`.
      *
      * @generated from field: optional string key = 6;
      */
@@ -2763,7 +2739,7 @@ type NodeReport = Message<"hedgerow.v1.NodeReport"> & {
      */
     condition?: NodeCondition | undefined;
     /**
-     * Error code if the member did not respond. `not_supported` means that the member runs the early 0.1.0.
+     * Error code if the member did not respond.
      *
      * @generated from field: string error = 3;
      */
@@ -2794,7 +2770,7 @@ declare const NodeReportSchema: GenMessage<NodeReport>;
  */
 type NodeCondition = Message<"hedgerow.v1.NodeCondition"> & {
     /**
-     * Release that the node runs, such as `0.1.0`.
+     * Release that the node runs, such as `0.12.0`.
      *
      * @generated from field: string release = 1;
      */
@@ -2836,13 +2812,11 @@ type NodeCondition = Message<"hedgerow.v1.NodeCondition"> & {
      */
     wallMicros: number;
     /**
-     * Absent on nodes of older releases.
-     *
      * @generated from field: hedgerow.v1.NodeRole role = 8;
      */
     role?: NodeRole | undefined;
     /**
-     * Reason why the node's token file is invalid. Empty if it is valid, and on nodes before 0.8.0.
+     * Reason why the node's token file is invalid. Empty if it is valid.
      *
      * @generated from field: string token_problem = 9;
      */
@@ -2995,7 +2969,7 @@ type MemberStatus = Message<"hedgerow.v1.MemberStatus"> & {
      */
     name: string;
     /**
-     * Release that the member runs, such as `0.1.0`. Empty for members of the early 0.1.0.
+     * Release that the member runs, such as `0.12.0`.
      *
      * @generated from field: string release = 5;
      */
@@ -3106,8 +3080,8 @@ type PutRequest = Message<"hedgerow.v1.PutRequest"> & {
     /**
      * Deadline for the write to take effect, by the log's clock. Give 45 seconds after a recent `StatusResponse.log_time`
      * or `timestamp` of a write, and the same time in each repetition. A delayed request, such as one in the socket of a
-     * suspended node, then cannot restore a purged value. Unset, and on nodes before 0.3.0: the time counts only from
-     * when the node reads the request.
+     * suspended node, then cannot restore a purged value. Unset: the time counts only from when the node reads the
+     * request.
      *
      * @generated from field: google.protobuf.Timestamp valid_until = 8;
      */
@@ -3529,8 +3503,6 @@ type GetResponse = Message<"hedgerow.v1.GetResponse"> & {
     /**
      * Token for the next page. Empty after the last page. Absent if the request has no `page_token`.
      *
-     * Nodes of the early 0.1.0 ignore `page_token`: `next_page_token` is then absent, and `entries` has all versions.
-     *
      * @generated from field: optional string next_page_token = 2;
      */
     nextPageToken?: string | undefined;
@@ -3573,9 +3545,8 @@ type Entry = Message<"hedgerow.v1.Entry"> & {
      */
     leader: string;
     /**
-     * The text for conditions such as `if_version`. It differs for each write of a key, also with `no_append`. Nodes of
-     * older releases without deletes leave it empty. It is then `id`, or for the id `-`: `-@` and `timestamp` in
-     * microseconds since the epoch. `-` alone would match every value.
+     * The text for conditions such as `if_version`. It differs for each write of a key, also with `no_append`. It is then
+     * `id`, or for the id `-`: `-@` and `timestamp` in microseconds since the epoch. `-` alone would match every value.
      *
      * @generated from field: string version = 6;
      */
@@ -3627,8 +3598,8 @@ type ListRequest = Message<"hedgerow.v1.ListRequest"> & {
      */
     pageToken: string;
     /**
-     * If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice, but
-     * the pages are then of several moments, and have different cursors. Nodes before 0.9.0 ignore this field.
+     * If the snapshot of `page_token` has expired, continues after the same key in a new snapshot. No key comes twice,
+     * but the pages are then of several moments, and have different cursors.
      *
      * @generated from field: optional bool renew_snapshot = 4;
      */
@@ -3644,9 +3615,8 @@ declare const ListRequestSchema: GenMessage<ListRequest>;
  */
 type ListResponse = Message<"hedgerow.v1.ListResponse"> & {
     /**
-     * One version of each key, in the database's own order. Any page may have fewer entries than `limit`. A page is
-     * empty only at the end, or if skipping deleted keys has taken most of the call's time. Nodes before 0.3.0 also send
-     * an empty page after 10,000 deleted keys.
+     * One version of each key, in the database's own order. Any page may have fewer entries than `limit`. A page is empty
+     * only at the end, or if skipping deleted keys has taken most of the call's time.
      *
      * @generated from field: repeated hedgerow.v1.Entry entries = 1;
      */
@@ -3997,7 +3967,7 @@ type BroadcastResponse = Message<"hedgerow.v1.BroadcastResponse"> & {
         value?: undefined;
     };
     /**
-     * With `error`: Hedgerow's error code, such as `handler_failed`. An older node omits it: assume `outcome_unknown`.
+     * With `error`: Hedgerow's error code, such as `handler_failed`.
      *
      * @generated from field: optional string error_code = 4;
      */
@@ -4244,7 +4214,7 @@ type OpenStreamRequest = Message<"hedgerow.v1.OpenStreamRequest"> & {
     members?: StreamMembers | undefined;
     /**
      * Maximum time for which a stream to the leader waits for a leader and its handler. It does not limit the open
-     * stream. Unset, or at a node before 0.9.0: two leases of the leader, and at least 10 seconds.
+     * stream. Unset: two leases of the leader, and at least 10 seconds.
      *
      * @generated from field: google.protobuf.Duration accept_timeout = 3;
      */
@@ -4623,7 +4593,7 @@ type WatchPrefixRequest = Message<"hedgerow.v1.WatchPrefixRequest"> & {
      */
     heartbeats: boolean;
     /**
-     * Sets `elapsed` in each response, and sends a heartbeat after 2 idle seconds. Nodes before 0.3.0 ignore this.
+     * Sets `elapsed` in each response, and sends a heartbeat after 2 idle seconds.
      *
      * @generated from field: optional bool timed = 4;
      */
@@ -4762,7 +4732,7 @@ type SubscribeRequest = Message<"hedgerow.v1.SubscribeRequest"> & {
      */
     heartbeats: boolean;
     /**
-     * Asks for a `resume_token` if the node stops as planned. Nodes before 0.10.0 ignore this field and the next.
+     * Asks for a `resume_token` if the node stops as planned.
      *
      * @generated from field: optional bool resumable = 3;
      */
@@ -5012,174 +4982,6 @@ type ChangeFeedResponse = Message<"hedgerow.v1.ChangeFeedResponse"> & {};
  */
 declare const ChangeFeedResponseSchema: GenMessage<ChangeFeedResponse>;
 /**
- * @generated from message hedgerow.v1.HoldLockRequest
- */
-type HoldLockRequest = Message<"hedgerow.v1.HoldLockRequest"> & {
-    /**
-     * 1 to 1,024 bytes. Names that begin with `hedge/spindle/` are reserved.
-     *
-     * @generated from field: string name = 1;
-     */
-    name: string;
-    /**
-     * Time in milliseconds for which the lock stays locked after its holder has crashed. 0: 10 seconds. Minimum 1 second.
-     * All users of a lock must give the same lease.
-     *
-     * @generated from field: uint32 lease_ms = 2;
-     */
-    leaseMs: number;
-    /**
-     * Maximum time to wait for the lock. 0: try once. Unset: wait until the call's deadline.
-     *
-     * @generated from field: google.protobuf.Duration wait = 3;
-     */
-    wait?: Duration | undefined;
-    /**
-     * A new UUID for this call, with which you renew the lock: see KeepHold. Empty: the node holds the lock while the
-     * connection seems open.
-     *
-     * @generated from field: string hold = 4;
-     */
-    hold: string;
-    /**
-     * Your name in Claims, such as a host and a process, maximum 200 bytes.
-     *
-     * @generated from field: optional string label = 5;
-     */
-    label?: string | undefined;
-};
-/**
- * Describes the message hedgerow.v1.HoldLockRequest.
- * Use `create(HoldLockRequestSchema)` to create a new message.
- */
-declare const HoldLockRequestSchema: GenMessage<HoldLockRequest>;
-/**
- * @generated from message hedgerow.v1.HoldLockResponse
- */
-type HoldLockResponse = Message<"hedgerow.v1.HoldLockResponse"> & {
-    /**
-     * Fencing token: decimal microseconds since the epoch, greater for each new holder. Use the token in
-     * PutRequest.fence, or let another system reject tokens smaller than the greatest that it has seen.
-     *
-     * @generated from field: string token = 1;
-     */
-    token: string;
-    /**
-     * With `hold`: ignore this time, and use that of KeepHold.
-     *
-     * Without `hold`: you hold the lock for this long from when the message arrives. Each later message extends the time.
-     * If a message was delayed, you hold the lock for a shorter time.
-     *
-     * @generated from field: google.protobuf.Duration lease = 2;
-     */
-    lease?: Duration | undefined;
-};
-/**
- * Describes the message hedgerow.v1.HoldLockResponse.
- * Use `create(HoldLockResponseSchema)` to create a new message.
- */
-declare const HoldLockResponseSchema: GenMessage<HoldLockResponse>;
-/**
- * @generated from message hedgerow.v1.HoldSemaphoreRequest
- */
-type HoldSemaphoreRequest = Message<"hedgerow.v1.HoldSemaphoreRequest"> & {
-    /**
-     * 1 to 1,024 bytes without whitespace.
-     *
-     * @generated from field: string name = 1;
-     */
-    name: string;
-    /**
-     * Number of permits, minimum 1. If callers give different limits, each gets a permit only while fewer permits than
-     * its own limit are held.
-     *
-     * @generated from field: uint32 limit = 2;
-     */
-    limit: number;
-    /**
-     * Name of the permit's owner. An owner can have one permit of a semaphore. Empty: the node creates a unique name.
-     *
-     * @generated from field: string owner = 3;
-     */
-    owner: string;
-    /**
-     * Maximum time to wait for a permit. 0: try once. Unset: wait until the call's deadline.
-     *
-     * @generated from field: google.protobuf.Duration wait = 4;
-     */
-    wait?: Duration | undefined;
-    /**
-     * A new UUID for this call, with which you renew the permit: see KeepHold. Empty: the node holds the permit while the
-     * connection seems open.
-     *
-     * @generated from field: string hold = 5;
-     */
-    hold: string;
-};
-/**
- * Describes the message hedgerow.v1.HoldSemaphoreRequest.
- * Use `create(HoldSemaphoreRequestSchema)` to create a new message.
- */
-declare const HoldSemaphoreRequestSchema: GenMessage<HoldSemaphoreRequest>;
-/**
- * @generated from message hedgerow.v1.HoldSemaphoreResponse
- */
-type HoldSemaphoreResponse = Message<"hedgerow.v1.HoldSemaphoreResponse"> & {
-    /**
-     * Name of the permit's owner.
-     *
-     * @generated from field: string owner = 1;
-     */
-    owner: string;
-    /**
-     * With `hold`: ignore this time, and use that of KeepHold.
-     *
-     * Without `hold`: you hold the permit for this long from when the message arrives. Each later message extends the
-     * time. If a message was delayed, you hold the permit for a shorter time.
-     *
-     * @generated from field: google.protobuf.Duration lease = 2;
-     */
-    lease?: Duration | undefined;
-};
-/**
- * Describes the message hedgerow.v1.HoldSemaphoreResponse.
- * Use `create(HoldSemaphoreResponseSchema)` to create a new message.
- */
-declare const HoldSemaphoreResponseSchema: GenMessage<HoldSemaphoreResponse>;
-/**
- * @generated from message hedgerow.v1.KeepHoldRequest
- */
-type KeepHoldRequest = Message<"hedgerow.v1.KeepHoldRequest"> & {
-    /**
-     * The `hold` of your HoldLock or HoldSemaphore call.
-     *
-     * @generated from field: string hold = 1;
-     */
-    hold: string;
-};
-/**
- * Describes the message hedgerow.v1.KeepHoldRequest.
- * Use `create(KeepHoldRequestSchema)` to create a new message.
- */
-declare const KeepHoldRequestSchema: GenMessage<KeepHoldRequest>;
-/**
- * @generated from message hedgerow.v1.KeepHoldResponse
- */
-type KeepHoldResponse = Message<"hedgerow.v1.KeepHoldResponse"> & {
-    /**
-     * You hold the lock or permit for this long from when you sent the request. Measure with a monotonic clock. Absent
-     * while you still wait for the lock or permit.
-     *
-     * @generated from field: google.protobuf.Duration lease = 1;
-     */
-    lease?: Duration | undefined;
-};
-/**
- * Describes the message hedgerow.v1.KeepHoldResponse.
- * Use `create(KeepHoldResponseSchema)` to create a new message.
- */
-declare const KeepHoldResponseSchema: GenMessage<KeepHoldResponse>;
-/**
  * @generated from message hedgerow.v1.AcquireLockRequest
  */
 type AcquireLockRequest = Message<"hedgerow.v1.AcquireLockRequest"> & {
@@ -5229,14 +5031,14 @@ type AcquireLockRequest = Message<"hedgerow.v1.AcquireLockRequest"> & {
     waitId?: string | undefined;
     /**
      * A new UUID for this acquisition, 16 to 64 characters. Send it in each call until one returns a token, and never
-     * again: two callers with the same id could both get the lock. Ignored in renewals, and by nodes before 0.9.0.
+     * again: two callers with the same id could both get the lock. Ignored in renewals.
      *
      * @generated from field: optional string acquisition_id = 8;
      */
     acquisitionId?: string | undefined;
     /**
      * If you will call again when `wait` has elapsed: the `wait_id` of that call. Later waiters then do not overtake you
-     * between the two calls, for up to half a second. Ignored by nodes before 0.11.0.
+     * between the two calls, for up to half a second.
      *
      * @generated from field: optional string next_wait_id = 9;
      */
@@ -5410,7 +5212,7 @@ type ReleaseSemaphoreRequest = Message<"hedgerow.v1.ReleaseSemaphoreRequest"> & 
     owner: string;
     /**
      * The `hold` with which you got the permit. A late release then does not affect the owner's next permit. Unset:
-     * releases any permit of the owner, as nodes of older releases always do.
+     * releases any permit of the owner.
      *
      * @generated from field: optional string hold = 3;
      */
@@ -5547,7 +5349,7 @@ type ClaimStatus = Message<"hedgerow.v1.ClaimStatus"> & {
      */
     waiters: Claimant[];
     /**
-     * Number of all waiters. Where the leader or their node is older than 0.3.0, a node's waiters for a lock count as one.
+     * Number of all waiters.
      *
      * @generated from field: uint32 waiting = 6;
      */
@@ -5830,8 +5632,6 @@ type StatePrefixesResponse = Message<"hedgerow.v1.StatePrefixesResponse"> & {
      */
     prefixes: string[];
     /**
-     * Absent if the node is older than 0.9.0.
-     *
      * @generated from field: optional hedgerow.v1.StateHistoryTimes history = 2;
      */
     history?: StateHistoryTimes | undefined;
@@ -5874,8 +5674,8 @@ type AddStatePrefixRequest = Message<"hedgerow.v1.AddStatePrefixRequest"> & {
      */
     trimHistory: boolean;
     /**
-     * Milliseconds for which the prefix keeps a replaced or deleted state, from a minute to 3,650 days. Also applies to
-     * a prefix that exists. Absent: no change, which is a minute for a new prefix. Nodes before 0.9.0 ignore it.
+     * Milliseconds for which the prefix keeps a replaced or deleted state, from a minute to 3,650 days. Also applies to a
+     * prefix that exists. Absent: no change, which is a minute for a new prefix.
      *
      * @generated from field: optional double keep_history_ms = 3;
      */
@@ -5997,14 +5797,13 @@ type PrefixAlarms = Message<"hedgerow.v1.PrefixAlarms"> & {
      */
     failed: number;
     /**
-     * Why alarms are late, the most frequent cause first. Alarms whose owner has not been asked yet have no cause. Empty
-     * from a leader before 0.7.0.
+     * Why alarms are late, the most frequent cause first. Alarms whose owner has not been asked yet have no cause.
      *
      * @generated from field: repeated hedgerow.v1.LateAlarmCause late_causes = 5;
      */
     lateCauses: LateAlarmCause[];
     /**
-     * Number of pending alarms that have failed twice or more. Absent from a leader before 0.8.0.
+     * Number of pending alarms that have failed twice or more.
      *
      * @generated from field: optional uint32 retrying = 6;
      */
@@ -6078,7 +5877,7 @@ type AlarmsRequest = Message<"hedgerow.v1.AlarmsRequest"> & {
      */
     limit: number;
     /**
-     * True selects the retrying alarms too, or only these if `phases` is empty. A node before 0.8.0 ignores it.
+     * True selects the retrying alarms too, or only these if `phases` is empty.
      *
      * @generated from field: optional bool retrying = 5;
      */
@@ -6208,7 +6007,7 @@ type RetryAlarmsResponse = Message<"hedgerow.v1.RetryAlarmsResponse"> & {
      */
     next: string;
     /**
-     * The keys of this page whose alarms may not have been retried. Absent if there are none, and from a node before 0.9.0.
+     * The keys of this page whose alarms may not have been retried. Absent if there are none.
      *
      * @generated from field: optional hedgerow.v1.SkippedKeys skipped = 3;
      */
@@ -6411,7 +6210,7 @@ type EraseActorRequest = Message<"hedgerow.v1.EraseActorRequest"> & {
      */
     key: string;
     /**
-     * As in SendToOwnerRequest. An erasure that waits for one of these handlers fails with `conflict`. Since 0.10.0.
+     * As in SendToOwnerRequest. An erasure that waits for one of these handlers fails with `conflict`.
      *
      * @generated from field: optional string callers = 2;
      */
@@ -6452,14 +6251,14 @@ type EraseActorResponse = Message<"hedgerow.v1.EraseActorResponse"> & {
      */
     ids: number;
     /**
-     * Number of queued calls that this call has deleted. Absent if there were none, and on nodes before 0.11.0.
+     * Number of queued calls that this call has deleted. Absent if there were none.
      *
      * @generated from field: optional uint32 queued_calls = 4;
      */
     queuedCalls?: number | undefined;
     /**
      * False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry
-     * has the same result. Absent if the node or the key's owner is older than 0.12.0.
+     * has the same result. Absent if the node or the key's owner runs 0.11.0.
      *
      * @generated from field: optional bool found = 5;
      */
@@ -6504,7 +6303,7 @@ type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
      */
     name: string;
     /**
-     * The cron expression in effect. Empty if only a `legacy_holder` has run the schedule.
+     * The cron expression in effect.
      *
      * @generated from field: string cron = 2;
      */
@@ -6516,8 +6315,7 @@ type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
      */
     timeZone: string;
     /**
-     * Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at` or a
-     * `legacy_holder`.
+     * Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at`.
      *
      * @generated from field: google.protobuf.Timestamp next = 4;
      */
@@ -6534,13 +6332,6 @@ type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
      * @generated from field: repeated hedgerow.v1.RunStatus runs = 6;
      */
     runs: RunStatus[];
-    /**
-     * Address of a node of an older release, without run histories, that holds the schedule's lock. That node's
-     * expression and rules apply, and its runs are not recorded. Empty if there is none.
-     *
-     * @generated from field: string legacy_holder = 7;
-     */
-    legacyHolder: string;
     /**
      * When the schedule was paused. Absent unless it is paused.
      *
@@ -6610,7 +6401,7 @@ type RunStatus = Message<"hedgerow.v1.RunStatus"> & {
     manual: boolean;
     /**
      * True if the run repeats a time after which the schedule had reached a later one. Its outcome then counts neither as
-     * the schedule's last success nor as its last failure. Since 0.10.0.
+     * the schedule's last success nor as its last failure.
      *
      * @generated from field: optional bool superseded = 9;
      */
@@ -6934,7 +6725,7 @@ type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
     waitId?: string | undefined;
     /**
      * A new UUID, 16 to 64 characters. Send it in each call until you start a job, and never again: two callers with the
-     * same id could both get the attempt. Nodes before 0.9.0 ignore it.
+     * same id could both get the attempt.
      *
      * @generated from field: optional string acquisition_id = 12;
      */
@@ -7184,7 +6975,6 @@ type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
     /**
      * Whether you judge the `timeout` by your own timer, and report `timed_out` for a job that has exceeded it. The node
      * then records your outcome even if a failover delays it beyond the timeout. Set the field in each renewal too.
-     * Since 0.9.0. An older node ignores the field in a binary request, and refuses it in JSON.
      *
      * @generated from field: optional bool own_timer = 5;
      */
@@ -7366,8 +7156,7 @@ type SpillStatus = Message<"hedgerow.v1.SpillStatus"> & {
      */
     outOfReach: bigint;
     /**
-     * Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`. An older node
-     * omits this field and the following ones.
+     * Names this store at any node, and no later store of the same name. It begins with `hedgerow-spill:`.
      *
      * @generated from field: optional string handle = 12;
      */
@@ -7411,7 +7200,7 @@ type SpillTier = Message<"hedgerow.v1.SpillTier"> & {
      */
     bytes: bigint;
     /**
-     * Number of the segments that hold the records. An older node omits it.
+     * Number of the segments that hold the records.
      *
      * @generated from field: optional uint32 segments = 3;
      */
@@ -7803,7 +7592,7 @@ type BatchClaimsResponse = Message<"hedgerow.v1.BatchClaimsResponse"> & {
 declare const BatchClaimsResponseSchema: GenMessage<BatchClaimsResponse>;
 /**
  * Renews 1 to 1,000 locks, or as many permits, and never acquires one. Send it as the first call of BatchClaims, with
- * the method `RenewClaims`. A node before 0.10.0 responds with `send_alone`: then renew each claim by its own call.
+ * the method `RenewClaims`.
  *
  * @generated from message hedgerow.v1.RenewClaimsRequest
  */
@@ -8000,7 +7789,7 @@ type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
     stateHandlers?: StateHandlers | undefined;
     /**
      * True: Attach fails in neither case. The node serves the other handlers, and each of these once its prefix exists.
-     * Set it if no caller waits for the error. A node before 0.8.0 ignores it.
+     * Set it if no caller waits for the error.
      *
      * @generated from field: optional bool allows_unserved = 3;
      */
@@ -8067,8 +7856,7 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      */
     version?: number | undefined;
     /**
-     * Maximum alarms and queued calls of the prefix that run at once in the process. Absent or 0: the node's default. A
-     * node before 0.11.0 counts only alarms.
+     * Maximum alarms and queued calls of the prefix that run at once in the process. Absent or 0: the node's default.
      *
      * @generated from field: optional uint32 max_concurrent_alarms = 5;
      */
@@ -8224,25 +8012,25 @@ type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
      */
     maxMessageBytes: number;
     /**
-     * True confirms AttachRequest.state_handlers. An older node ignores them: detach, and own no keys there.
+     * Always true. Clients of 0.11.0 require it.
      *
      * @generated from field: optional bool runs_steps = 9;
      */
     runsSteps?: boolean | undefined;
     /**
-     * True confirms StateHandler.version and max_concurrent_alarms. An older node ignores them: detach if the user set one.
+     * Always true. Clients of 0.11.0 require it.
      *
      * @generated from field: optional bool checks_state_versions = 10;
      */
     checksStateVersions?: boolean | undefined;
     /**
-     * True confirms the roles for streams. An older node ignores them: detach if the user gave a handler of streams.
+     * Always true. Clients of 0.11.0 require it.
      *
      * @generated from field: optional bool relays_streams = 11;
      */
     relaysStreams?: boolean | undefined;
     /**
-     * True confirms StateHandler.named_alarms. A node before 0.8.0 ignores them: detach if the user declared one.
+     * Always true. Clients of 0.11.0 require it.
      *
      * @generated from field: optional bool runs_named_alarms = 12;
      */
@@ -8296,7 +8084,7 @@ type RenewAttachmentRequest = Message<"hedgerow.v1.RenewAttachmentRequest"> & {
      */
     roles?: ProcessRoles | undefined;
     /**
-     * The failures of the process's tasks. Absent: none. An older node ignores them.
+     * The failures of the process's tasks. Absent: none.
      *
      * @generated from field: hedgerow.v1.TaskFailures task_failures = 6;
      */
@@ -8724,7 +8512,7 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      */
     alarmTime?: Timestamp | undefined;
     /**
-     * Start of the step by the node's clock, in milliseconds since the epoch. An older node omits it: use your own clock.
+     * Start of the step by the node's clock, in milliseconds since the epoch.
      *
      * @generated from field: optional double time_ms = 5;
      */
@@ -8742,8 +8530,7 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      */
     namedAlarms?: NamedAlarmTimes | undefined;
     /**
-     * Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt. A
-     * node before 0.11.0 omits this field.
+     * Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt.
      *
      * @generated from field: optional bool is_queued = 8;
      */
@@ -8822,8 +8609,7 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      */
     delete: boolean;
     /**
-     * Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`. Set both, since an older
-     * node ignores this field.
+     * Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`.
      *
      * @generated from field: optional double alarm_at_ms = 5;
      */
@@ -8973,7 +8759,7 @@ type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
         value?: undefined;
     };
     /**
-     * With `failure`: the handler has rejected the message, and the sender gets `rejected`. An older node ignores this.
+     * With `failure`: the handler has rejected the message, and the sender gets `rejected`.
      *
      * @generated from field: hedgerow.v1.Rejection rejection = 5;
      */
@@ -9152,7 +8938,7 @@ type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
     rejection?: Rejection | undefined;
     /**
      * Tells errors with one code apart, such as `unknown_method`. docs/reference/errors.md lists the reasons. Treat an
-     * unknown one like `other`, which most errors have. Absent only if a node before 0.9.0 has sent or forwarded the error.
+     * unknown one like `other`, which most errors have.
      *
      * @generated from field: optional string reason = 10;
      */
@@ -9251,7 +9037,7 @@ type CountQueuedCallsResponse = Message<"hedgerow.v1.CountQueuedCallsResponse"> 
      */
     unserved?: QueuedCallCounts | undefined;
     /**
-     * Absent without `ask_problems`, and on nodes before 0.11.0.
+     * Absent without `ask_problems`.
      *
      * @generated from field: optional hedgerow.v1.InboxSetupReport setup = 4;
      */
@@ -9613,7 +9399,7 @@ type DiscardQueuedCallsRequest = Message<"hedgerow.v1.DiscardQueuedCallsRequest"
      */
     all: boolean;
     /**
-     * Deletes the calls of `chosen` whose keys begin with this text. A node before 0.11.0 refuses such a request.
+     * Deletes the calls of `chosen` whose keys begin with this text.
      *
      * @generated from field: optional string prefix = 4;
      */
@@ -9813,7 +9599,7 @@ declare const HedgerowService: GenService<{
      * The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
      *
      * - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-     * - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+     * - `not_supported`: the log has format 1. See docs/guide/keys.md.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Transact
      */
@@ -9933,7 +9719,6 @@ declare const HedgerowService: GenService<{
      * - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
      * - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
      * - `invalid_argument`: the key is under no state prefix.
-     * - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.SendToOwnerOnce
      */
@@ -9987,8 +9772,6 @@ declare const HedgerowService: GenService<{
      * No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
      * none of its calls has been in progress for 10 seconds.
      *
-     * - `not_supported`: the node is older than 0.7.0.
-     *
      * @generated from rpc hedgerow.v1.HedgerowService.OpenStream
      */
     openStream: {
@@ -10025,7 +9808,7 @@ declare const HedgerowService: GenService<{
      * Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
      * replaces the reads of many idle streams. Safe to repeat.
      *
-     * - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+     * - `not_found`: the streams' node has left. Read each stream.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AwaitStreams
      */
@@ -10144,70 +9927,6 @@ declare const HedgerowService: GenService<{
         output: typeof ChangeFeedResponseSchema;
     };
     /**
-     * For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-     *
-     * Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-     * to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-     *
-     * Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-     * open long after your machine has gone.
-     *
-     * The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-     *
-     * - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-     * - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-     * - `already_held`: another stream uses this `hold`. Use a new UUID.
-     * - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-     * - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-     *
-     * A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-     * later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-     *
-     * @generated from rpc hedgerow.v1.HedgerowService.HoldLock
-     */
-    holdLock: {
-        methodKind: "server_streaming";
-        input: typeof HoldLockRequestSchema;
-        output: typeof HoldLockResponseSchema;
-    };
-    /**
-     * For clients of an older release: new programs use AcquireSemaphore.
-     *
-     * Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-     *
-     * - `taken`: no permit is free, and `wait` is 0. Try again later.
-     * - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-     *   or a new UUID.
-     *
-     * @generated from rpc hedgerow.v1.HedgerowService.HoldSemaphore
-     */
-    holdSemaphore: {
-        methodKind: "server_streaming";
-        input: typeof HoldSemaphoreRequestSchema;
-        output: typeof HoldSemaphoreResponseSchema;
-    };
-    /**
-     * For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-     *
-     * Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-     *
-     * 1. Open the stream, and wait for its first message.
-     * 2. Call KeepHold. Start your work when a response has a `lease`.
-     * 3. Call KeepHold again after every quarter of the `lease`.
-     * 4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-     *
-     * - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-     *   stream.
-     * - Any other error: call again until the `lease` expires.
-     *
-     * @generated from rpc hedgerow.v1.HedgerowService.KeepHold
-     */
-    keepHold: {
-        methodKind: "unary";
-        input: typeof KeepHoldRequestSchema;
-        output: typeof KeepHoldResponseSchema;
-    };
-    /**
      * Acquires a lock for the time of its lease, without a stream. Call again with the `token` to renew the lock, after
      * every quarter of the `lease`. Any node accepts the renewal. Stop the work that the lock protects when the lease
      * expires.
@@ -10244,7 +9963,7 @@ declare const HedgerowService: GenService<{
      *
      * - `taken`: no permit is free, and `wait` is 0. Try again later.
      * - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-     * - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+     * - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
      * - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AcquireSemaphore
@@ -10310,7 +10029,7 @@ declare const HedgerowService: GenService<{
      * The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
      *
      * - `not_found`: the owner holds no permit of this semaphore.
-     * - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+     * - `not_supported`: the permit belongs to another cluster.
      * - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RevokePermit
@@ -10327,7 +10046,6 @@ declare const HedgerowService: GenService<{
      * - `not_enough_nodes`: no other member may lead. Start another node.
      * - `invalid_argument`: `to` is not a member that responds and may lead.
      * - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-     * - `not_supported`: the leader is of an older release. Restart that node instead.
      * - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.StepDown
@@ -10364,7 +10082,6 @@ declare const HedgerowService: GenService<{
      *
      * - `invalid_argument`: the prefix is empty, or overlaps another one.
      * - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-     * - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AddStatePrefix
      */
@@ -10389,8 +10106,6 @@ declare const HedgerowService: GenService<{
     };
     /**
      * Returns the leader's counts of alarms for each state prefix.
-     *
-     * - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AlarmCounts
      */
@@ -10454,7 +10169,6 @@ declare const HedgerowService: GenService<{
      * - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
      * - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
      *   schedule.
-     * - `not_supported`: the schedule has a `legacy_holder`. Update that node.
      * - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RunSchedule
@@ -10470,7 +10184,6 @@ declare const HedgerowService: GenService<{
      * runs the job. A repeated call changes nothing.
      *
      * - `not_found`: there is no such schedule.
-     * - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.PauseSchedule
      */
@@ -10519,8 +10232,6 @@ declare const HedgerowService: GenService<{
      * gets its attempt. While the schedule is paused, the call returns only manual runs.
      *
      * - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-     * - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-     *   second. A call with a `wait` of 0 instead succeeds without `declared`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AcquireRun
      */
@@ -10619,7 +10330,6 @@ declare const HedgerowService: GenService<{
      * the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
      *
      * - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-     * - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.SpillOpen
      */
@@ -10682,7 +10392,6 @@ declare const HedgerowService: GenService<{
      * If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
      *
      * - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-     * - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
      *
      * Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
      * count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -10728,7 +10437,7 @@ declare const HedgerowService: GenService<{
      * Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
      * the process has confirmed the end of its grants.
      *
-     * - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+     * - `not_supported`: the node runs without `--attach`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Attach
      */
@@ -10802,11 +10511,10 @@ declare const HedgerowService: GenService<{
     };
 }>;
 /**
- * The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+ * The calls with which a process runs thousands of schedules in few requests.
  *
  * Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
- * need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
- * or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+ * need `rw`, and a token with a scope needs it for each schedule's name.
  *
  * @generated from service hedgerow.v1.RunService
  */
@@ -10835,10 +10543,9 @@ declare const RunService: GenService<{
     };
 }>;
 /**
- * An operator's further calls for schedules. Since 0.10.0.
+ * An operator's further calls for schedules.
  *
- * Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. An older
- * node does nothing, and responds with `not_supported`, or with `forbidden` to a token that is not `rw`.
+ * Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline.
  *
  * @generated from service hedgerow.v1.ScheduleService
  */
@@ -10849,7 +10556,6 @@ declare const ScheduleService: GenService<{
      *
      * - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
      * - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-     * - `not_supported`: a member is older than 0.10.0. Update it.
      *
      * @generated from rpc hedgerow.v1.ScheduleService.RepeatRun
      */
@@ -10870,13 +10576,12 @@ declare const ScheduleService: GenService<{
     };
 }>;
 /**
- * The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+ * The calls that show, repair and erase one durable actor, which is one key under a state prefix.
  *
  * Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
  * with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
  *
  * - `invalid_argument`: the key is under no state prefix.
- * - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
  *
  * @generated from service hedgerow.v1.ActorService
  */
@@ -10898,7 +10603,6 @@ declare const ActorService: GenService<{
      *
      * - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
      * - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-     * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
      * - `unavailable`: a handler has kept the key busy, and nothing was changed.
      * - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
      *   then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -10919,7 +10623,6 @@ declare const ActorService: GenService<{
      *
      * A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
      *
-     * - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
      * - `expired`: `valid_until` has passed. This call erased nothing.
      * - Any other error: the actor may be partly erased. Repeat the call.
      *
@@ -10932,11 +10635,10 @@ declare const ActorService: GenService<{
     };
 }>;
 /**
- * An operator's view of the queued calls, which services commit to the inbox in their own transactions. Since 0.10.0.
+ * An operator's view of the queued calls, which services commit to the inbox in their own transactions.
  *
  * Every listener that serves HedgerowService serves these calls too. A database without an inbox has no queued calls.
- * The key of a call may be under no state prefix, as after a mistyped prefix. A node before 0.10.0 responds with the
- * reason `unknown_method`.
+ * The key of a call may be under no state prefix, as after a mistyped prefix.
  *
  * @generated from service hedgerow.v1.InboxService
  */
@@ -11113,49 +10815,12 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  *   },
  * });
  */
-declare function attach(address: string, options?: AttachOptions): Promise<AttachedClient & ActorEraser>;
+declare function attach(address: string, options?: AttachOptions): Promise<AttachedClient>;
 
 /** The client calls the batch methods by itself. */
-type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
+type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims"> & Client<typeof ActorService> & Client<typeof RunService> & Client<typeof ScheduleService> & Client<typeof InboxService>;
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 type HedgerowClient = Methods & MethodExamples;
-/** The whole client API, which `createClient` returns: `HedgerowClient` with the methods of the other services. */
-type ProtocolClient = HedgerowClient & ActorMethods & ActorMethodExamples & RunMethods & RunMethodExamples;
-type RunMethods = Client<typeof RunService>;
-type RunMethodExamples = {
-    /**
-     * @example
-     * const schedules = [{ name: "report", cron: "@every 1s" }];
-     * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
-     */
-    awaitRuns: RunMethods["awaitRuns"];
-    /**
-     * @example
-     * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
-     * if (run) await client.renewRuns({ runs: [{ name: "report", token }] });
-     */
-    renewRuns: RunMethods["renewRuns"];
-};
-type ActorMethods = Client<typeof ActorService>;
-type ActorMethodExamples = {
-    /**
-     * @example
-     * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
-     */
-    getActor: ActorMethods["getActor"];
-    /**
-     * @example
-     * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
-     *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
-     * }
-     */
-    changeAlarm: ActorMethods["changeAlarm"];
-    /**
-     * @example
-     * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
-     */
-    eraseActor: ActorMethods["eraseActor"];
-};
 /** Adds an example to each method's description, which comes from the schema. */
 type MethodExamples = {
     /**
@@ -11326,31 +10991,6 @@ type MethodExamples = {
      * }
      */
     changeFeed: Methods["changeFeed"];
-    /**
-     * @example
-     * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {
-     *   await client.put({ key: "report", value: "done", fence: { name: "nightly", token } });
-     *   break; // releases the lock
-     * }
-     */
-    holdLock: Methods["holdLock"];
-    /**
-     * @example
-     * for await (const { owner } of client.holdSemaphore({ name: "exports", limit: 3, owner: "orders" })) {
-     *   console.log("holds a permit as", owner);
-     *   break; // releases the permit
-     * }
-     */
-    holdSemaphore: Methods["holdSemaphore"];
-    /**
-     * @example
-     * const hold = crypto.randomUUID();
-     * for await (const _ of client.holdLock({ name: "nightly", hold })) {
-     *   const { lease } = await client.keepHold({ hold }); // call again after each quarter of the lease
-     *   break;
-     * }
-     */
-    keepHold: Methods["keepHold"];
     /**
      * @example
      * const { token } = await client.acquireLock({ name: "nightly", wait: { seconds: 5n } });
@@ -11589,6 +11229,73 @@ type MethodExamples = {
      * const { members } = await client.lookUpSharder({ key: "tenant-1", count: 2 });
      */
     lookUpSharder: Methods["lookUpSharder"];
+    /**
+     * @example
+     * const { state, alarms, owner } = await client.getActor({ key: "games/7" });
+     */
+    getActor: Methods["getActor"];
+    /**
+     * @example
+     * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
+     *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
+     * }
+     */
+    changeAlarm: Methods["changeAlarm"];
+    /**
+     * @example
+     * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
+     */
+    eraseActor: Methods["eraseActor"];
+    /**
+     * @example
+     * const schedules = [{ name: "report", cron: "@every 1s" }];
+     * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
+     */
+    awaitRuns: Methods["awaitRuns"];
+    /**
+     * @example
+     * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+     * if (run) await client.renewRuns({ runs: [{ name: "report", token }] });
+     */
+    renewRuns: Methods["renewRuns"];
+    /**
+     * @example
+     * for (const { name, runs } of (await client.schedules({})).schedules) {
+     *   if (runs[0]?.outcome === "failed") await client.repeatRun({ name, time: runs[0].time });
+     * }
+     */
+    repeatRun: Methods["repeatRun"];
+    /**
+     * @example
+     * console.log(await client.sharedSchedules({}));
+     */
+    sharedSchedules: Methods["sharedSchedules"];
+    /**
+     * @example
+     * console.log(await client.countQueuedCalls({}));
+     */
+    countQueuedCalls: Methods["countQueuedCalls"];
+    /**
+     * @example
+     * const { calls } = await client.listQueuedCalls({ prefix: "games/" });
+     */
+    listQueuedCalls: Methods["listQueuedCalls"];
+    /**
+     * @example
+     * await client.retryQueuedCalls({ prefix: "games/" });
+     */
+    retryQueuedCalls: Methods["retryQueuedCalls"];
+    /**
+     * @example
+     * await client.discardQueuedCalls({ key: "games/7", all: true });
+     */
+    discardQueuedCalls: Methods["discardQueuedCalls"];
+    /**
+     * @example
+     * const { calls } = await client.listQueuedCalls({ prefix: "games/" });
+     * const { newIds } = await client.importQueuedCalls({ calls, dryRun: true });
+     */
+    importQueuedCalls: Methods["importQueuedCalls"];
 };
 
 /**
@@ -11609,7 +11316,7 @@ type MethodExamples = {
  * const client = createClient({ addresses: ["http://127.0.0.1:9090", "http://127.0.0.1:9091"] });
  * await client.put({ key: "greeting", value: "hello" });
  */
-declare function createClient(options: ClientOptions): ProtocolClient;
+declare function createClient(options: ClientOptions): HedgerowClient;
 
 /**
  * Returns a client with the library's methods, for Node, Deno, Bun and browsers. It connects at its first call, and
@@ -11619,7 +11326,7 @@ declare function createClient(options: ClientOptions): ProtocolClient;
  * await using cluster = connect("http://127.0.0.1:9090"); // or an array of URLs, or { addresses, token, tls }
  * await cluster.withLock("orders", (held) => cluster.put("orders", "42", { fence: held }));
  */
-declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient & ActorEraser;
+declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorEraser, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedNode, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterClient, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, ProtocolClient, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorEraser, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };

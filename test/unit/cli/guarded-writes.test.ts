@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { createClient } from "../../../src/client/client.ts";
 import { connect } from "../../../src/client/node.ts";
-import type { FullClient } from "../../../src/client/protocol-client.ts";
+import type { HedgerowClient } from "../../../src/client/protocol-client.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";
@@ -70,7 +70,7 @@ test("the library, the client and the API remove nothing by a prefix without a s
 
 test("the API retries and trims nothing by a prefix without a separator, unless it is partial or a state prefix", async () => {
   const { node } = await startStateNode(["orders/", "game-"]);
-  const api = createClient({ addresses: node.httpUrl ?? "", timeoutMs: 60_000 }) as FullClient;
+  const api = createClient({ addresses: node.httpUrl ?? "", timeoutMs: 60_000 }) as HedgerowClient;
   const failed = JSON.stringify({ attempts: 10, error: "declined" });
   for (const key of ["orders/1", "orders/10", "game-1"]) {
     await node.put(key, "{}");

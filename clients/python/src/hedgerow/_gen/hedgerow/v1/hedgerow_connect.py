@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -84,7 +84,7 @@ class HedgerowService(Protocol):
         The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 
         - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-        - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+        - `not_supported`: the log has format 1. See docs/guide/keys.md.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -168,7 +168,6 @@ class HedgerowService(Protocol):
         - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
-        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -205,8 +204,6 @@ class HedgerowService(Protocol):
 
         No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
         none of its calls has been in progress for 10 seconds.
-
-        - `not_supported`: the node is older than 0.7.0.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -232,7 +229,7 @@ class HedgerowService(Protocol):
         Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
         replaces the reads of many idle streams. Safe to repeat.
 
-        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        - `not_found`: the streams' node has left. Read each stream.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -313,58 +310,6 @@ class HedgerowService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
-    def hold_lock(self, request: HoldLockRequest, ctx: RequestContext[HoldLockRequest, HoldLockResponse], /) -> AsyncIterator[HoldLockResponse]:
-        """
-        For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-
-        Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-        to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-
-        Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-        open long after your machine has gone.
-
-        The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-
-        - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-        - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-        - `already_held`: another stream uses this `hold`. Use a new UUID.
-        - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-        - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-
-        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
-    def hold_semaphore(self, request: HoldSemaphoreRequest, ctx: RequestContext[HoldSemaphoreRequest, HoldSemaphoreResponse], /) -> AsyncIterator[HoldSemaphoreResponse]:
-        """
-        For clients of an older release: new programs use AcquireSemaphore.
-
-        Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-
-        - `taken`: no permit is free, and `wait` is 0. Try again later.
-        - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-          or a new UUID.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
-    async def keep_hold(self, request: KeepHoldRequest, ctx: RequestContext[KeepHoldRequest, KeepHoldResponse], /) -> KeepHoldResponse:
-        """
-        For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-
-        Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-
-        1. Open the stream, and wait for its first message.
-        2. Call KeepHold. Start your work when a response has a `lease`.
-        3. Call KeepHold again after every quarter of the `lease`.
-        4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-
-        - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-          stream.
-        - Any other error: call again until the `lease` expires.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
     async def acquire_lock(self, request: AcquireLockRequest, ctx: RequestContext[AcquireLockRequest, AcquireLockResponse], /) -> AcquireLockResponse:
         """
         Acquires a lock for the time of its lease, without a stream. Call again with the `token` to renew the lock, after
@@ -395,7 +340,7 @@ class HedgerowService(Protocol):
 
         - `taken`: no permit is free, and `wait` is 0. Try again later.
         - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-        - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+        - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
         - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -441,7 +386,7 @@ class HedgerowService(Protocol):
         The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 
         - `not_found`: the owner holds no permit of this semaphore.
-        - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+        - `not_supported`: the permit belongs to another cluster.
         - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -454,7 +399,6 @@ class HedgerowService(Protocol):
         - `not_enough_nodes`: no other member may lead. Start another node.
         - `invalid_argument`: `to` is not a member that responds and may lead.
         - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-        - `not_supported`: the leader is of an older release. Restart that node instead.
         - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -479,7 +423,6 @@ class HedgerowService(Protocol):
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -496,8 +439,6 @@ class HedgerowService(Protocol):
     async def alarm_counts(self, request: AlarmCountsRequest, ctx: RequestContext[AlarmCountsRequest, AlarmCountsResponse], /) -> AlarmCountsResponse:
         """
         Returns the leader's counts of alarms for each state prefix.
-
-        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -541,7 +482,6 @@ class HedgerowService(Protocol):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `not_supported`: the schedule has a `legacy_holder`. Update that node.
         - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -553,7 +493,6 @@ class HedgerowService(Protocol):
         runs the job. A repeated call changes nothing.
 
         - `not_found`: there is no such schedule.
-        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -590,8 +529,6 @@ class HedgerowService(Protocol):
         gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -662,7 +599,6 @@ class HedgerowService(Protocol):
         the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 
         - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -705,7 +641,6 @@ class HedgerowService(Protocol):
         If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 
         Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
         count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -739,7 +674,7 @@ class HedgerowService(Protocol):
         Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
         the process has confirmed the end of its grants.
 
-        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        - `not_supported`: the node runs without `--attach`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1100,39 +1035,6 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.change_feed,
-                ),
-                "/hedgerow.v1.HedgerowService/HoldLock": Endpoint.server_stream(
-                    method=MethodInfo(
-                        name="HoldLock",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=HoldLockRequest,
-                        output=HoldLockResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=svc.hold_lock,
-                ),
-                "/hedgerow.v1.HedgerowService/HoldSemaphore": Endpoint.server_stream(
-                    method=MethodInfo(
-                        name="HoldSemaphore",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=HoldSemaphoreRequest,
-                        output=HoldSemaphoreResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=svc.hold_semaphore,
-                ),
-                "/hedgerow.v1.HedgerowService/KeepHold": Endpoint.unary(
-                    method=MethodInfo(
-                        name="KeepHold",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=KeepHoldRequest,
-                        output=KeepHoldResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.UNARY,
-                    ),
-                    function=svc.keep_hold,
                 ),
                 "/hedgerow.v1.HedgerowService/AcquireLock": Endpoint.unary(
                     method=MethodInfo(
@@ -1714,7 +1616,7 @@ class HedgerowServiceClient(ConnectClient):
         The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 
         - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-        - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+        - `not_supported`: the log has format 1. See docs/guide/keys.md.
         """
         return await self.execute_unary(
             request=request,
@@ -1951,7 +1853,6 @@ class HedgerowServiceClient(ConnectClient):
         - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
-        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
         """
         return await self.execute_unary(
             request=request,
@@ -2056,8 +1957,6 @@ class HedgerowServiceClient(ConnectClient):
 
         No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
         none of its calls has been in progress for 10 seconds.
-
-        - `not_supported`: the node is older than 0.7.0.
         """
         return await self.execute_unary(
             request=request,
@@ -2134,7 +2033,7 @@ class HedgerowServiceClient(ConnectClient):
         Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
         replaces the reads of many idle streams. Safe to repeat.
 
-        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        - `not_found`: the streams' node has left. Read each stream.
         """
         return await self.execute_unary(
             request=request,
@@ -2362,109 +2261,6 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
-    def hold_lock(
-        self,
-        request: HoldLockRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> AsyncIterator[HoldLockResponse]:
-        """
-        For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-
-        Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-        to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-
-        Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-        open long after your machine has gone.
-
-        The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-
-        - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-        - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-        - `already_held`: another stream uses this `hold`. Use a new UUID.
-        - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-        - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-
-        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="HoldLock",
-                service_name="hedgerow.v1.HedgerowService",
-                input=HoldLockRequest,
-                output=HoldLockResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
-    def hold_semaphore(
-        self,
-        request: HoldSemaphoreRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> AsyncIterator[HoldSemaphoreResponse]:
-        """
-        For clients of an older release: new programs use AcquireSemaphore.
-
-        Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-
-        - `taken`: no permit is free, and `wait` is 0. Try again later.
-        - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-          or a new UUID.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="HoldSemaphore",
-                service_name="hedgerow.v1.HedgerowService",
-                input=HoldSemaphoreRequest,
-                output=HoldSemaphoreResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
-    async def keep_hold(
-        self,
-        request: KeepHoldRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> KeepHoldResponse:
-        """
-        For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-
-        Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-
-        1. Open the stream, and wait for its first message.
-        2. Call KeepHold. Start your work when a response has a `lease`.
-        3. Call KeepHold again after every quarter of the `lease`.
-        4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-
-        - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-          stream.
-        - Any other error: call again until the `lease` expires.
-        """
-        return await self.execute_unary(
-            request=request,
-            method=MethodInfo(
-                name="KeepHold",
-                service_name="hedgerow.v1.HedgerowService",
-                input=KeepHoldRequest,
-                output=KeepHoldResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.UNARY,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
     async def acquire_lock(
         self,
         request: AcquireLockRequest,
@@ -2535,7 +2331,7 @@ class HedgerowServiceClient(ConnectClient):
 
         - `taken`: no permit is free, and `wait` is 0. Try again later.
         - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-        - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+        - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
         - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
         """
         return await self.execute_unary(
@@ -2666,7 +2462,7 @@ class HedgerowServiceClient(ConnectClient):
         The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 
         - `not_found`: the owner holds no permit of this semaphore.
-        - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+        - `not_supported`: the permit belongs to another cluster.
         - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
         """
         return await self.execute_unary(
@@ -2696,7 +2492,6 @@ class HedgerowServiceClient(ConnectClient):
         - `not_enough_nodes`: no other member may lead. Start another node.
         - `invalid_argument`: `to` is not a member that responds and may lead.
         - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-        - `not_supported`: the leader is of an older release. Restart that node instead.
         - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
         """
         return await self.execute_unary(
@@ -2772,7 +2567,6 @@ class HedgerowServiceClient(ConnectClient):
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         return await self.execute_unary(
             request=request,
@@ -2823,8 +2617,6 @@ class HedgerowServiceClient(ConnectClient):
     ) -> AlarmCountsResponse:
         """
         Returns the leader's counts of alarms for each state prefix.
-
-        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         return await self.execute_unary(
             request=request,
@@ -2953,7 +2745,6 @@ class HedgerowServiceClient(ConnectClient):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `not_supported`: the schedule has a `legacy_holder`. Update that node.
         - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
         """
         return await self.execute_unary(
@@ -2982,7 +2773,6 @@ class HedgerowServiceClient(ConnectClient):
         runs the job. A repeated call changes nothing.
 
         - `not_found`: there is no such schedule.
-        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
         """
         return await self.execute_unary(
             request=request,
@@ -3070,8 +2860,6 @@ class HedgerowServiceClient(ConnectClient):
         gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         return await self.execute_unary(
             request=request,
@@ -3261,7 +3049,6 @@ class HedgerowServiceClient(ConnectClient):
         the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 
         - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
         """
         return await self.execute_unary(
             request=request,
@@ -3389,7 +3176,6 @@ class HedgerowServiceClient(ConnectClient):
         If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 
         Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
         count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -3474,7 +3260,7 @@ class HedgerowServiceClient(ConnectClient):
         Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
         the process has confirmed the end of its grants.
 
-        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        - `not_supported`: the node runs without `--attach`.
         """
         return await self.execute_unary(
             request=request,
@@ -3672,7 +3458,7 @@ class HedgerowServiceSync(Protocol):
         The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 
         - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-        - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+        - `not_supported`: the log has format 1. See docs/guide/keys.md.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3756,7 +3542,6 @@ class HedgerowServiceSync(Protocol):
         - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
-        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3793,8 +3578,6 @@ class HedgerowServiceSync(Protocol):
 
         No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
         none of its calls has been in progress for 10 seconds.
-
-        - `not_supported`: the node is older than 0.7.0.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3820,7 +3603,7 @@ class HedgerowServiceSync(Protocol):
         Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
         replaces the reads of many idle streams. Safe to repeat.
 
-        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        - `not_found`: the streams' node has left. Read each stream.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3901,58 +3684,6 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
-    def hold_lock(self, request: HoldLockRequest, ctx: RequestContext[HoldLockRequest, HoldLockResponse], /) -> Iterator[HoldLockResponse]:
-        """
-        For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-
-        Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-        to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-
-        Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-        open long after your machine has gone.
-
-        The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-
-        - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-        - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-        - `already_held`: another stream uses this `hold`. Use a new UUID.
-        - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-        - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-
-        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
-    def hold_semaphore(self, request: HoldSemaphoreRequest, ctx: RequestContext[HoldSemaphoreRequest, HoldSemaphoreResponse], /) -> Iterator[HoldSemaphoreResponse]:
-        """
-        For clients of an older release: new programs use AcquireSemaphore.
-
-        Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-
-        - `taken`: no permit is free, and `wait` is 0. Try again later.
-        - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-          or a new UUID.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
-    def keep_hold(self, request: KeepHoldRequest, ctx: RequestContext[KeepHoldRequest, KeepHoldResponse], /) -> KeepHoldResponse:
-        """
-        For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-
-        Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-
-        1. Open the stream, and wait for its first message.
-        2. Call KeepHold. Start your work when a response has a `lease`.
-        3. Call KeepHold again after every quarter of the `lease`.
-        4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-
-        - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-          stream.
-        - Any other error: call again until the `lease` expires.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
     def acquire_lock(self, request: AcquireLockRequest, ctx: RequestContext[AcquireLockRequest, AcquireLockResponse], /) -> AcquireLockResponse:
         """
         Acquires a lock for the time of its lease, without a stream. Call again with the `token` to renew the lock, after
@@ -3983,7 +3714,7 @@ class HedgerowServiceSync(Protocol):
 
         - `taken`: no permit is free, and `wait` is 0. Try again later.
         - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-        - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+        - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
         - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -4029,7 +3760,7 @@ class HedgerowServiceSync(Protocol):
         The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 
         - `not_found`: the owner holds no permit of this semaphore.
-        - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+        - `not_supported`: the permit belongs to another cluster.
         - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -4042,7 +3773,6 @@ class HedgerowServiceSync(Protocol):
         - `not_enough_nodes`: no other member may lead. Start another node.
         - `invalid_argument`: `to` is not a member that responds and may lead.
         - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-        - `not_supported`: the leader is of an older release. Restart that node instead.
         - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -4067,7 +3797,6 @@ class HedgerowServiceSync(Protocol):
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4084,8 +3813,6 @@ class HedgerowServiceSync(Protocol):
     def alarm_counts(self, request: AlarmCountsRequest, ctx: RequestContext[AlarmCountsRequest, AlarmCountsResponse], /) -> AlarmCountsResponse:
         """
         Returns the leader's counts of alarms for each state prefix.
-
-        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4129,7 +3856,6 @@ class HedgerowServiceSync(Protocol):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `not_supported`: the schedule has a `legacy_holder`. Update that node.
         - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -4141,7 +3867,6 @@ class HedgerowServiceSync(Protocol):
         runs the job. A repeated call changes nothing.
 
         - `not_found`: there is no such schedule.
-        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4178,8 +3903,6 @@ class HedgerowServiceSync(Protocol):
         gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4250,7 +3973,6 @@ class HedgerowServiceSync(Protocol):
         the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 
         - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4293,7 +4015,6 @@ class HedgerowServiceSync(Protocol):
         If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 
         Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
         count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -4327,7 +4048,7 @@ class HedgerowServiceSync(Protocol):
         Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
         the process has confirmed the end of its grants.
 
-        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        - `not_supported`: the node runs without `--attach`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4686,39 +4407,6 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.change_feed,
-                ),
-                "/hedgerow.v1.HedgerowService/HoldLock": EndpointSync.server_stream(
-                    method=MethodInfo(
-                        name="HoldLock",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=HoldLockRequest,
-                        output=HoldLockResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=service.hold_lock,
-                ),
-                "/hedgerow.v1.HedgerowService/HoldSemaphore": EndpointSync.server_stream(
-                    method=MethodInfo(
-                        name="HoldSemaphore",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=HoldSemaphoreRequest,
-                        output=HoldSemaphoreResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=service.hold_semaphore,
-                ),
-                "/hedgerow.v1.HedgerowService/KeepHold": EndpointSync.unary(
-                    method=MethodInfo(
-                        name="KeepHold",
-                        service_name="hedgerow.v1.HedgerowService",
-                        input=KeepHoldRequest,
-                        output=KeepHoldResponse,
-                        idempotency_level=IdempotencyLevel.UNKNOWN,
-                        stream_type=StreamType.UNARY,
-                    ),
-                    function=service.keep_hold,
                 ),
                 "/hedgerow.v1.HedgerowService/AcquireLock": EndpointSync.unary(
                     method=MethodInfo(
@@ -5300,7 +4988,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
 
         - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
-        - `not_supported`: the node is of an older release, or the log has format 1. See docs/guide/keys.md.
+        - `not_supported`: the log has format 1. See docs/guide/keys.md.
         """
         return self.execute_unary(
             request=request,
@@ -5537,7 +5225,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         - `conflict`: a call with this id and other data was already handled. JSON is compared by its value.
         - `too_large`: the reply exceeds 64 KiB, and nothing was stored.
         - `invalid_argument`: the key is under no state prefix.
-        - `not_supported`: this node or the key's owner is older than 0.8.0, and has done nothing. Update it.
         """
         return self.execute_unary(
             request=request,
@@ -5642,8 +5329,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         No handler starts before the first WriteStream or ReadStream, so this call is safe to repeat. The stream fails when
         none of its calls has been in progress for 10 seconds.
-
-        - `not_supported`: the node is older than 0.7.0.
         """
         return self.execute_unary(
             request=request,
@@ -5720,7 +5405,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Waits up to 2 seconds until a ReadStream of one of the streams would not wait. Keeps all of them alive, so one call
         replaces the reads of many idle streams. Safe to repeat.
 
-        - `not_supported`, `not_found`: a node is older than 0.8.0, or the streams' node has left. Read each stream.
+        - `not_found`: the streams' node has left. Read each stream.
         """
         return self.execute_unary(
             request=request,
@@ -5948,109 +5633,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
             headers=headers,
             timeout_ms=timeout_ms,
         )
-    def hold_lock(
-        self,
-        request: HoldLockRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> Iterator[HoldLockResponse]:
-        """
-        For clients of an older release: new programs use AcquireLock, whose lock survives its node and its connection.
-
-        Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
-        to release the lock. Stop the work that the lock protects when the stream ends or the lease expires.
-
-        Set `hold`, and renew the lock with KeepHold. Without `hold` the node can only watch the connection, which may seem
-        open long after your machine has gone.
-
-        The call's deadline also applies while you hold the lock. To limit only the wait, set `wait`.
-
-        - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-        - `not_acquired`: `wait` has elapsed. Try again, or wait longer.
-        - `already_held`: another stream uses this `hold`. Use a new UUID.
-        - `claim_lost`: you no longer hold the lock. Stop the work, and acquire the lock again.
-        - `stopped`: the node is stopping, and has released the lock. Stop the work, and acquire the lock at another node.
-
-        A client without `hold` assumes that each message arrives in time: within 0.8 seconds for a lease of 2 seconds, and
-        later for longer leases. After a pause, it must count a buffered message's lease from the start of the pause.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="HoldLock",
-                service_name="hedgerow.v1.HedgerowService",
-                input=HoldLockRequest,
-                output=HoldLockResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
-    def hold_semaphore(
-        self,
-        request: HoldSemaphoreRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> Iterator[HoldSemaphoreResponse]:
-        """
-        For clients of an older release: new programs use AcquireSemaphore.
-
-        Acquires a permit of a semaphore, and holds it until the stream ends. Works like HoldLock, and has the same errors.
-
-        - `taken`: no permit is free, and `wait` is 0. Try again later.
-        - `already_held`: the owner has a permit or waits for one, or another stream uses this `hold`. Use another `owner`
-          or a new UUID.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="HoldSemaphore",
-                service_name="hedgerow.v1.HedgerowService",
-                input=HoldSemaphoreRequest,
-                output=HoldSemaphoreResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
-    def keep_hold(
-        self,
-        request: KeepHoldRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> KeepHoldResponse:
-        """
-        For clients of an older release: new programs renew with AcquireLock and AcquireSemaphore.
-
-        Renews the lock or permit of a HoldLock or HoldSemaphore stream with a `hold`. Any node accepts the call.
-
-        1. Open the stream, and wait for its first message.
-        2. Call KeepHold. Start your work when a response has a `lease`.
-        3. Call KeepHold again after every quarter of the `lease`.
-        4. Stop your work when the `lease` of the last response expires, or when the stream ends.
-
-        - `not_found`: no stream has this `hold`, so you no longer hold the lock or permit. Stop the work, and open a new
-          stream.
-        - Any other error: call again until the `lease` expires.
-        """
-        return self.execute_unary(
-            request=request,
-            method=MethodInfo(
-                name="KeepHold",
-                service_name="hedgerow.v1.HedgerowService",
-                input=KeepHoldRequest,
-                output=KeepHoldResponse,
-                idempotency_level=IdempotencyLevel.UNKNOWN,
-                stream_type=StreamType.UNARY,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
     def acquire_lock(
         self,
         request: AcquireLockRequest,
@@ -6121,7 +5703,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         - `taken`: no permit is free, and `wait` is 0. Try again later.
         - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-        - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+        - `already_held`: the owner has a permit with another `hold`. Use another `owner`.
         - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
         """
         return self.execute_unary(
@@ -6252,7 +5834,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         The permit counts until its lease has expired, so the limit holds. A change of leader restarts that lease.
 
         - `not_found`: the owner holds no permit of this semaphore.
-        - `not_supported`: the leader is of an older release, or the permit belongs to another cluster.
+        - `not_supported`: the permit belongs to another cluster.
         - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
         """
         return self.execute_unary(
@@ -6282,7 +5864,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         - `not_enough_nodes`: no other member may lead. Start another node.
         - `invalid_argument`: `to` is not a member that responds and may lead.
         - `conflict`: the leader's token differs from `token`. Call Status and decide again.
-        - `not_supported`: the leader is of an older release. Restart that node instead.
         - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
         """
         return self.execute_unary(
@@ -6358,7 +5939,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
 
         - `invalid_argument`: the prefix is empty, or overlaps another one.
         - `conflict`: the prefix has keys already. Set `trim_history` if their older versions may be deleted.
-        - `not_supported`: `keep_history_ms` is above a minute, and a member is older than 0.9.0. Update that node.
         """
         return self.execute_unary(
             request=request,
@@ -6409,8 +5989,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
     ) -> AlarmCountsResponse:
         """
         Returns the leader's counts of alarms for each state prefix.
-
-        - `not_supported`: the leader has a release before 0.6.0, and fires no alarm. Update that node.
         """
         return self.execute_unary(
             request=request,
@@ -6539,7 +6117,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `not_supported`: the schedule has a `legacy_holder`. Update that node.
         - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
         """
         return self.execute_unary(
@@ -6568,7 +6145,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         runs the job. A repeated call changes nothing.
 
         - `not_found`: there is no such schedule.
-        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
         """
         return self.execute_unary(
             request=request,
@@ -6656,8 +6232,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         gets its attempt. While the schedule is paused, the call returns only manual runs.
 
         - `conflict`: the key `schedule/NAME` holds other data. Use another name.
-        - `not_supported`: a member before 0.6.0 keeps `@every` or `L` from applying. Log that, and call again after a
-          second. A call with a `wait` of 0 instead succeeds without `declared`.
         """
         return self.execute_unary(
             request=request,
@@ -6847,7 +6421,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         the calls with that handle. Each of them counts as a use, which delays the store's expiry. None creates a store.
 
         - `other_limit`: the store exists with other `limits`. Omit `limits`, or close the store first.
-        - `not_supported`: the node is older than 0.7.0. It also lacks the other calls with a handle.
         """
         return self.execute_unary(
             request=request,
@@ -6975,7 +6548,6 @@ class HedgerowServiceClientSync(ConnectClientSync):
         If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
 
         - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
-        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
 
         Each call has its own trace and metrics, and each read and write counts against `--max-calls`. The batch does not
         count against `--max-streams`. Its deadline shortens those of its calls, and aborting it cancels them. A node that
@@ -7060,7 +6632,7 @@ class HedgerowServiceClientSync(ConnectClientSync):
         Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
         the process has confirmed the end of its grants.
 
-        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        - `not_supported`: the node runs without `--attach`.
         """
         return self.execute_unary(
             request=request,
@@ -7205,11 +6777,10 @@ class HedgerowServiceClientSync(ConnectClientSync):
         )
 class RunService(Protocol):
     """
-    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+    The calls with which a process runs thousands of schedules in few requests.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
-    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
-    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    need `rw`, and a token with a scope needs it for each schedule's name.
     """
     async def await_runs(self, request: AwaitRunsRequest, ctx: RequestContext[AwaitRunsRequest, AwaitRunsResponse], /) -> AwaitRunsResponse:
         """
@@ -7280,11 +6851,10 @@ class RunServiceASGIApplication(ConnectASGIApplication[RunService]):
 
 class RunServiceClient(ConnectClient):
     """
-    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+    The calls with which a process runs thousands of schedules in few requests.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
-    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
-    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    need `rw`, and a token with a scope needs it for each schedule's name.
     """
     async def await_runs(
         self,
@@ -7337,11 +6907,10 @@ class RunServiceClient(ConnectClient):
 
 class RunServiceSync(Protocol):
     """
-    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+    The calls with which a process runs thousands of schedules in few requests.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
-    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
-    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    need `rw`, and a token with a scope needs it for each schedule's name.
     """
     def await_runs(self, request: AwaitRunsRequest, ctx: RequestContext[AwaitRunsRequest, AwaitRunsResponse], /) -> AwaitRunsResponse:
         """
@@ -7410,11 +6979,10 @@ class RunServiceWSGIApplication(ConnectWSGIApplication):
 
 class RunServiceClientSync(ConnectClientSync):
     """
-    The calls with which a process runs thousands of schedules in few requests. Since 0.9.0.
+    The calls with which a process runs thousands of schedules in few requests.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. They
-    need `rw`, and a token with a scope needs it for each schedule's name. An older node responds with `not_supported`,
-    or with `forbidden` to a token with a scope: then use only AcquireRun and RenewRun.
+    need `rw`, and a token with a scope needs it for each schedule's name.
     """
     def await_runs(
         self,
@@ -7466,10 +7034,9 @@ class RunServiceClientSync(ConnectClientSync):
         )
 class ScheduleService(Protocol):
     """
-    An operator's further calls for schedules. Since 0.10.0.
+    An operator's further calls for schedules.
 
-    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. An older
-    node does nothing, and responds with `not_supported`, or with `forbidden` to a token that is not `rw`.
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline.
     """
     async def repeat_run(self, request: RepeatRunRequest, ctx: RequestContext[RepeatRunRequest, RepeatRunResponse], /) -> RepeatRunResponse:
         """
@@ -7478,7 +7045,6 @@ class ScheduleService(Protocol):
 
         - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
         - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-        - `not_supported`: a member is older than 0.10.0. Update it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -7543,10 +7109,9 @@ class ScheduleServiceASGIApplication(ConnectASGIApplication[ScheduleService]):
 
 class ScheduleServiceClient(ConnectClient):
     """
-    An operator's further calls for schedules. Since 0.10.0.
+    An operator's further calls for schedules.
 
-    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. An older
-    node does nothing, and responds with `not_supported`, or with `forbidden` to a token that is not `rw`.
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline.
     """
     async def repeat_run(
         self,
@@ -7561,7 +7126,6 @@ class ScheduleServiceClient(ConnectClient):
 
         - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
         - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-        - `not_supported`: a member is older than 0.10.0. Update it.
         """
         return await self.execute_unary(
             request=request,
@@ -7602,10 +7166,9 @@ class ScheduleServiceClient(ConnectClient):
 
 class ScheduleServiceSync(Protocol):
     """
-    An operator's further calls for schedules. Since 0.10.0.
+    An operator's further calls for schedules.
 
-    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. An older
-    node does nothing, and responds with `not_supported`, or with `forbidden` to a token that is not `rw`.
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline.
     """
     def repeat_run(self, request: RepeatRunRequest, ctx: RequestContext[RepeatRunRequest, RepeatRunResponse], /) -> RepeatRunResponse:
         """
@@ -7614,7 +7177,6 @@ class ScheduleServiceSync(Protocol):
 
         - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
         - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-        - `not_supported`: a member is older than 0.10.0. Update it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -7677,10 +7239,9 @@ class ScheduleServiceWSGIApplication(ConnectWSGIApplication):
 
 class ScheduleServiceClientSync(ConnectClientSync):
     """
-    An operator's further calls for schedules. Since 0.10.0.
+    An operator's further calls for schedules.
 
-    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. An older
-    node does nothing, and responds with `not_supported`, or with `forbidden` to a token that is not `rw`.
+    Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline.
     """
     def repeat_run(
         self,
@@ -7695,7 +7256,6 @@ class ScheduleServiceClientSync(ConnectClientSync):
 
         - `invalid_argument`: the time is neither in the history, nor a past time of the schedule's expression.
         - `taken`: the job is running, or the schedule has yet to run or retry that time by itself.
-        - `not_supported`: a member is older than 0.10.0. Update it.
         """
         return self.execute_unary(
             request=request,
@@ -7735,13 +7295,12 @@ class ScheduleServiceClientSync(ConnectClientSync):
         )
 class ActorService(Protocol):
     """
-    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
     with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
 
     - `invalid_argument`: the key is under no state prefix.
-    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
     """
     async def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
         """
@@ -7757,7 +7316,6 @@ class ActorService(Protocol):
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
           then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -7774,7 +7332,6 @@ class ActorService(Protocol):
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
@@ -7846,13 +7403,12 @@ class ActorServiceASGIApplication(ConnectASGIApplication[ActorService]):
 
 class ActorServiceClient(ConnectClient):
     """
-    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
     with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
 
     - `invalid_argument`: the key is under no state prefix.
-    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
     """
     async def get_actor(
         self,
@@ -7891,7 +7447,6 @@ class ActorServiceClient(ConnectClient):
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
           then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -7925,7 +7480,6 @@ class ActorServiceClient(ConnectClient):
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
@@ -7945,13 +7499,12 @@ class ActorServiceClient(ConnectClient):
 
 class ActorServiceSync(Protocol):
     """
-    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
     with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
 
     - `invalid_argument`: the key is under no state prefix.
-    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
     """
     def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
         """
@@ -7967,7 +7520,6 @@ class ActorServiceSync(Protocol):
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
           then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -7984,7 +7536,6 @@ class ActorServiceSync(Protocol):
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
@@ -8054,13 +7605,12 @@ class ActorServiceWSGIApplication(ConnectWSGIApplication):
 
 class ActorServiceClientSync(ConnectClientSync):
     """
-    The calls that show, repair and erase one durable actor, which is one key under a state prefix. Since 0.9.0.
+    The calls that show, repair and erase one durable actor, which is one key under a state prefix.
 
     Every listener that serves HedgerowService serves these calls too, with the same errors and default deadline. A token
     with a scope needs `ro` for the key to call GetActor, and `rw` for the other calls. Each call may also fail with:
 
     - `invalid_argument`: the key is under no state prefix.
-    - `not_supported`: the called node is older than 0.9.0, and has done nothing. Update it.
     """
     def get_actor(
         self,
@@ -8099,7 +7649,6 @@ class ActorServiceClientSync(ConnectClientSync):
 
         - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
         - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `unavailable`: a handler has kept the key busy, and nothing was changed.
         - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
           then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
@@ -8133,7 +7682,6 @@ class ActorServiceClientSync(ConnectClientSync):
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
-        - `not_supported`: the key's owner is older than 0.9.0, and has done nothing. Update it.
         - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
         """
@@ -8152,11 +7700,10 @@ class ActorServiceClientSync(ConnectClientSync):
         )
 class InboxService(Protocol):
     """
-    An operator's view of the queued calls, which services commit to the inbox in their own transactions. Since 0.10.0.
+    An operator's view of the queued calls, which services commit to the inbox in their own transactions.
 
     Every listener that serves HedgerowService serves these calls too. A database without an inbox has no queued calls.
-    The key of a call may be under no state prefix, as after a mistyped prefix. A node before 0.10.0 responds with the
-    reason `unknown_method`.
+    The key of a call may be under no state prefix, as after a mistyped prefix.
     """
     async def count_queued_calls(self, request: CountQueuedCallsRequest, ctx: RequestContext[CountQueuedCallsRequest, CountQueuedCallsResponse], /) -> CountQueuedCallsResponse:
         """
@@ -8284,11 +7831,10 @@ class InboxServiceASGIApplication(ConnectASGIApplication[InboxService]):
 
 class InboxServiceClient(ConnectClient):
     """
-    An operator's view of the queued calls, which services commit to the inbox in their own transactions. Since 0.10.0.
+    An operator's view of the queued calls, which services commit to the inbox in their own transactions.
 
     Every listener that serves HedgerowService serves these calls too. A database without an inbox has no queued calls.
-    The key of a call may be under no state prefix, as after a mistyped prefix. A node before 0.10.0 responds with the
-    reason `unknown_method`.
+    The key of a call may be under no state prefix, as after a mistyped prefix.
     """
     async def count_queued_calls(
         self,
@@ -8416,11 +7962,10 @@ class InboxServiceClient(ConnectClient):
 
 class InboxServiceSync(Protocol):
     """
-    An operator's view of the queued calls, which services commit to the inbox in their own transactions. Since 0.10.0.
+    An operator's view of the queued calls, which services commit to the inbox in their own transactions.
 
     Every listener that serves HedgerowService serves these calls too. A database without an inbox has no queued calls.
-    The key of a call may be under no state prefix, as after a mistyped prefix. A node before 0.10.0 responds with the
-    reason `unknown_method`.
+    The key of a call may be under no state prefix, as after a mistyped prefix.
     """
     def count_queued_calls(self, request: CountQueuedCallsRequest, ctx: RequestContext[CountQueuedCallsRequest, CountQueuedCallsResponse], /) -> CountQueuedCallsResponse:
         """
@@ -8546,11 +8091,10 @@ class InboxServiceWSGIApplication(ConnectWSGIApplication):
 
 class InboxServiceClientSync(ConnectClientSync):
     """
-    An operator's view of the queued calls, which services commit to the inbox in their own transactions. Since 0.10.0.
+    An operator's view of the queued calls, which services commit to the inbox in their own transactions.
 
     Every listener that serves HedgerowService serves these calls too. A database without an inbox has no queued calls.
-    The key of a call may be under no state prefix, as after a mistyped prefix. A node before 0.10.0 responds with the
-    reason `unknown_method`.
+    The key of a call may be under no state prefix, as after a mistyped prefix.
     """
     def count_queued_calls(
         self,

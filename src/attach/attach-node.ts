@@ -9,7 +9,6 @@ import type { Owners } from "../owners/owners.ts";
 import type { Sharding } from "../owners/sharding.ts";
 import type { StreamLimits } from "../peers/link/limits.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
-import type { InboxAdmin } from "../states/inbox/admin/inbox-admin.ts";
 
 /** The parts of a node that serve its attached processes. `Core` has them. */
 export interface AttachNode {
@@ -43,7 +42,7 @@ export interface AttachNode {
   readonly log: Pick<Log, "expiry" | "statePrefixes">;
   /** Its members throw `not_supported` without a store. */
   readonly semaphores: Pick<Semaphores, "server">;
-  readonly inboxAdmin: Pick<InboxAdmin, "addFunctions">;
+  readonly inboxAdmin: { addFunctions(prefixes: readonly string[]): Promise<void> };
   /** Announces to the members whether an attached process offers to lead here. */
   announceProcess(hasProcess: boolean): void;
   /** Releases the leadership and the shards for a stop, after the end of their grants. Idempotent. */

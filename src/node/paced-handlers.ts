@@ -6,7 +6,7 @@ import { copiedReply } from "../messaging/handler-runner.ts";
 import { RelayError } from "../messaging/relay-error.ts";
 import { HandlerPacer, hasAlarmWaitedTooLong } from "../portable/handler-pacer.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { keyMovedError } from "../states/step-errors.ts";
+import { keyMovedError } from "../owners/step-errors.ts";
 
 type Reply = ReturnType<typeof copiedReply>;
 type KeyContext = MessageContext & OwnedKey;

@@ -1,6 +1,7 @@
 // The version of a stored state's schema, and the error of code that is too old to read it. Nodes and handlers share
 // both.
 import { HedgerowError } from "../errors.ts";
+import { parseJsonObject } from "./faithful-json.ts";
 
 /** The top-level field of a stored state that has its version, if that is above 1. */
 export const VERSION_FIELD = "__hedgerow_version";
@@ -10,6 +11,12 @@ export const MAX_STATE_VERSION = 999_999_999;
 export function versionOfFields(state: Readonly<Record<string, unknown>> | null): number {
   const version = state?.[VERSION_FIELD];
   return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
+}
+
+/** The same for a stored text. A text search comes first, so most states need no parsing. */
+export function versionOfState(state: string | null | undefined): number {
+  if (state?.includes(VERSION_FIELD) !== true) return 1;
+  return versionOfFields(parseJsonObject(state));
 }
 
 /**

@@ -6,7 +6,7 @@ import type { OwnTurn } from "../owners/key-messages.ts";
 import { MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { keyMovedError } from "./step-errors.ts";
+import { keyMovedError } from "../owners/step-errors.ts";
 
 /** Share of the service's concurrent handlers that the alarms of all prefixes may take. Messages keep the rest. */
 const ALARM_SHARE = 7 / 8;

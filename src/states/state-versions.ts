@@ -1,7 +1,6 @@
 import type { StepOutcome, StepRunner } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject } from "../portable/faithful-json.ts";
-import { newerStateError, VERSION_FIELD, versionOfFields } from "../portable/state-version.ts";
+import { newerStateError, VERSION_FIELD, versionOfState } from "../portable/state-version.ts";
 
 /** Keeps each state from handlers of an older version, which would drop or misread its fields. */
 export class StateVersions {
@@ -25,10 +24,4 @@ export class StateVersions {
     const fix = `declare the version, and give the same one in ${VERSION_FIELD}`;
     throw new HedgerowError("handler_failed", `${problem}: ${fix}`);
   }
-}
-
-/** A state without a valid version has version 1. A text search comes first, so most states need no parsing. */
-export function versionOfState(state: string | null | undefined): number {
-  if (state?.includes(VERSION_FIELD) !== true) return 1;
-  return versionOfFields(parseJsonObject(state));
 }

@@ -2,7 +2,7 @@ import type { AlarmPolicies, AlarmPolicy, StepRequest } from "../api/step-runner
 import type { ProcessStateHandlers } from "../attach/state-handlers.ts";
 import { parseJsonObject } from "../portable/faithful-json.ts";
 import { CALL_LEVELS, isTooDeep } from "../portable/json-depth.ts";
-import { versionOfState } from "../states/state-versions.ts";
+import { versionOfState } from "../portable/state-version.ts";
 import type { WorkerGroup } from "./worker-group.ts";
 import { attemptLimitOf } from "./worker-slots.ts";
 

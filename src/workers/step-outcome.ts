@@ -6,7 +6,7 @@ import type { ProcessStateHandlers } from "../attach/state-handlers.ts";
 import { outcomeOfChange } from "../attach/step-relay.ts";
 import { HedgerowError, Rejected, rejectedError } from "../errors.ts";
 import { RunStepEnd } from "../gen/hedgerow/v1/workers_pb.ts";
-import { crashError, LoneCrashError } from "../states/step-errors.ts";
+import { crashError, LoneCrashError } from "../owners/step-errors.ts";
 import type { StepResult } from "./step-call.ts";
 
 const NO_REPLY = new Uint8Array();

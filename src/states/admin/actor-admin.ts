@@ -18,7 +18,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import type { LogStore } from "../../store/ports.ts";
 import { type AlarmRow, alarmRowOf } from "../alarms/alarm-rows.ts";
 import { PLAIN_ALARM } from "../key-alarms.ts";
-import { keyMovedError } from "../step-errors.ts";
+import { keyMovedError } from "../../owners/step-errors.ts";
 import { findStatePrefix, noActorError } from "./actor-key.ts";
 import { ActorRows, type ActorRowsOptions } from "./actor-rows.ts";
 import {

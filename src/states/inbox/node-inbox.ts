@@ -12,7 +12,7 @@ import type { Timer } from "../../runtime/runtime.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import type { RestoreHold } from "../../store/restore-hold.ts";
 import { findStatePrefix, noActorError } from "../admin/actor-key.ts";
-import { keyMovedError } from "../step-errors.ts";
+import { keyMovedError } from "../../owners/step-errors.ts";
 import { againIn, type CallResult, WAIT_MS, waitMsOf } from "./call-rules.ts";
 import { Drainer } from "./drainer.ts";
 import { DrainerLink } from "./drainer-link.ts";

@@ -18,7 +18,7 @@ import {
   keyMovedError,
   noStateHandlerError,
   unendedMessageOf,
-} from "../step-errors.ts";
+} from "../../owners/step-errors.ts";
 import { type KeyChange, LAST_COMMITS_MS, type StoredKey } from "../stored-keys.ts";
 import { CallRow } from "./call-row.ts";
 import {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { createClient } from "../../../src/client/client.ts";
 import { connect } from "../../../src/client/node.ts";
-import type { HedgerowClient } from "../../../src/client/protocol-client.ts";
+import type { HedgerowClient } from "../../../src/client/api.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";

@@ -44,7 +44,7 @@ func (n *AttachedNode) sidecarWork() string {
 	return ""
 }
 
-// noFenceError is the error of [AttachedNode.Owned] in a worker. "No fence" in src/workers/DESIGN.md has the reason.
+// noFenceError is the error of [AttachedNode.Owned] in a worker. "No fence" in src/actors/workers/DESIGN.md has the reason.
 func noFenceError() *Error {
 	const fix = "keep the value in the actor's state, or take a lock and fence the write with that"
 	return newError(ErrNotSupported, nil, "Owned: a worker owns no key, so its step has no fence: %s", fix)

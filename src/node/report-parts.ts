@@ -2,7 +2,7 @@ import type { AttachServer } from "../attach/attach-server.ts";
 import type { StatePrefixes } from "../keys/state-prefixes/state-prefixes.ts";
 import { PeerState } from "../members/member.ts";
 import type { Owners } from "../owners/owners.ts";
-import type { WorkerServer } from "../workers/worker-server.ts";
+import type { WorkerServer } from "../actors/workers/worker-server.ts";
 import { ClusterReporter, type ClusterReporterOptions } from "./cluster-reporter.ts";
 import { HandlerGapWarner } from "./handlers/handler-gap-warner.ts";
 import { nodeHandlers } from "./handlers/node-handlers.ts";

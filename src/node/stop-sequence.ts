@@ -18,7 +18,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { Schedules } from "../schedules/schedules.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
-import type { KeySteps } from "../states/key-steps.ts";
+import type { KeySteps } from "../actors/steps/key-steps.ts";
 import type { Topics } from "../topics/topics.ts";
 import type { NodeTasks } from "./node-tasks.ts";
 

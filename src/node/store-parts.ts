@@ -14,7 +14,7 @@ import { EphemeralLock } from "../portable/ephemeral-lock.ts";
 import type { ProgramWaits } from "../portable/program-waits.ts";
 import { Schedules } from "../schedules/schedules.ts";
 import { Semaphores } from "../semaphore/semaphores.ts";
-import type { KeySteps } from "../states/key-steps.ts";
+import type { KeySteps } from "../actors/steps/key-steps.ts";
 import { mayHaveGoReaders } from "../store/format-setting.ts";
 import type { Store } from "../store/ports.ts";
 import type { Topics } from "../topics/topics.ts";

@@ -1,4 +1,4 @@
-// The sender's side of a call with an id. Its owner's side is states/call-records.ts.
+// The sender's side of a call with an id. Its owner's side is actors/steps/call-records.ts.
 import { HedgerowError } from "../errors.ts";
 import { expiringIdError, isRecordedRejection } from "../portable/call-id.ts";
 import { foreignPartsOf } from "../rpc/foreign-parts.ts";

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../errors.ts";
 
-/** The error of `owned` in a worker. "No fence" in src/workers/DESIGN.md has the reason. */
+/** The error of `owned` in a worker. "No fence" in src/actors/workers/DESIGN.md has the reason. */
 export function noFenceError(): HedgerowError {
   const problem = "owned: a worker owns no key, so its step has no fence";
   const fix = "keep the value in the actor's state, or take a lock and fence the write with that";

@@ -1,5 +1,5 @@
 import type { AlarmChange, AlarmPolicies } from "../api/step-runner.ts";
-import { isExhausted, pauseAfter, PLAIN_RETRIES } from "../states/alarm-retries.ts";
+import { isExhausted, pauseAfter, PLAIN_RETRIES } from "../actors/alarms/attempts/alarm-retries.ts";
 import type { OfflineClock } from "./offline-clock.ts";
 
 /** The name of the alarm without a name. */

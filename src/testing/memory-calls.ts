@@ -1,6 +1,6 @@
 import { HedgerowError } from "../client/node.ts";
 import { type CallId, isRecordedRejection } from "../portable/call-id.ts";
-import { formatCanonical, parseCanonical } from "../states/canonical-json.ts";
+import { formatCanonical, parseCanonical } from "../actors/steps/canonical-json.ts";
 import type { OfflineClock } from "./offline-clock.ts";
 
 /** Maximum bytes of the reply to a call with an id. */

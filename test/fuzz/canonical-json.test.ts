@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { formatCanonical, parseCanonical } from "../../src/states/canonical-json.ts";
+import { formatCanonical, parseCanonical } from "../../src/actors/steps/canonical-json.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";
 import { rounds, test } from "./kit/rounds.ts";
 

@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import fc from "fast-check";
 import { formatCursor, parseCursor } from "../../src/keys/read/cursor.ts";
-import { formatPosition, parsePosition } from "../../src/states/inbox/admin/listed-call.ts";
+import { formatPosition, parsePosition } from "../../src/actors/inbox/admin/listed-call.ts";
 import { Story } from "../simulation/scenarios/world.ts";
 import { checkProperty, test } from "./kit/rounds.ts";
 

@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { StateJson } from "../../src/portable/state-json.ts";
 import { stepOutcomeOf, stepRequestJson } from "../../src/sidecar/step-json.ts";
-import { keyChangeOf } from "../../src/states/key-change.ts";
+import { keyChangeOf } from "../../src/actors/steps/key-change.ts";
 import { bytes } from "../kit/rpc/nodes.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";

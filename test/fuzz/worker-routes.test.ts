@@ -4,7 +4,7 @@ import { decode, encode } from "../../src/rpc/codec.ts";
 import { ProcessStateHandlers } from "../../src/attach/state-handlers.ts";
 import { StateHandlerSchema } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { create } from "@bufbuild/protobuf";
-import { PrefixWorkers } from "../../src/workers/prefix-workers.ts";
+import { PrefixWorkers } from "../../src/actors/workers/prefix-workers.ts";
 import { serverOf, WorkerStory } from "../simulation/workers/worker-story.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { mutateJson } from "./kit/json.ts";

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { ALARM_ROWS } from "../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../src/actors/alarms/stored-alarm.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { installPythonClient } from "../kit/python.ts";
 import { RELEASE_DD91C41B } from "../kit/released.ts";

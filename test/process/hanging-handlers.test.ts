@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { keyState, silentLogger } from "../../src/index.ts";
-import { ALARM_ROWS } from "../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../src/actors/alarms/stored-alarm.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";

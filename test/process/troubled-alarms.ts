@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Hedgerow, keyState, silentLogger } from "../../src/index.ts";
-import { ALARM_ROWS, type StoredAlarm } from "../../src/states/stored-alarm.ts";
+import { ALARM_ROWS, type StoredAlarm } from "../../src/actors/alarms/stored-alarm.ts";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";

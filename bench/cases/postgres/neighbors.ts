@@ -3,7 +3,7 @@ import { $, SQL, type Subprocess } from "bun";
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { createClient } from "../../../src/client/index.ts";
 import { attach, textOf } from "../../../src/client/node.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { Cluster, type Node } from "../../../test/process/processes.ts";
 import type { Benchmark, Contender, Sample } from "../../harness/harness.ts";
 import {

@@ -12,7 +12,7 @@
 // - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { PostgresServer } from "../../../test/kit/postgres/server.ts";
 import { LAST_RELEASE, RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
 import { buildBinary, buildRelease } from "../client/client-drivers.ts";

@@ -5,8 +5,8 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
 import { HedgerowError } from "../../errors.ts";
-import { maybeChangedError, mayHaveWritten } from "../../states/admin/unknown-outcomes.ts";
-import { describeAlarm } from "../../states/key-alarms.ts";
+import { maybeChangedError, mayHaveWritten } from "../../actors/admin/unknown-outcomes.ts";
+import { describeAlarm } from "../../actors/alarms/key-alarms.ts";
 import { alarmJson } from "../alarms/alarm-output.ts";
 import { withClient } from "../client.ts";
 import type { CliContext } from "../context.ts";

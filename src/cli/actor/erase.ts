@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import { erasedActorOf } from "../../portable/erased-actor.ts";
-import { mayHaveWritten, partlyErasedError } from "../../states/admin/unknown-outcomes.ts";
+import { mayHaveWritten, partlyErasedError } from "../../actors/admin/unknown-outcomes.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";

@@ -6,7 +6,7 @@ import type {
   QueuedCallStatus,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
-import { LATE_SECONDS } from "../../states/inbox/admin/listed-call.ts";
+import { LATE_SECONDS } from "../../actors/inbox/admin/listed-call.ts";
 import { HOLD_FIX } from "../../store/restore-hold.ts";
 import { type ServerChoice, withClient } from "../client.ts";
 import type { CliContext } from "../context.ts";

@@ -1,6 +1,6 @@
 import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
-import { maybeChangedCallsError, mayHaveWritten } from "../../states/admin/unknown-outcomes.ts";
+import { maybeChangedCallsError, mayHaveWritten } from "../../actors/admin/unknown-outcomes.ts";
 import { ACTOR_OPERAND } from "../actor/operands.ts";
 import { withClient } from "../client.ts";
 import type { CliContext } from "../context.ts";

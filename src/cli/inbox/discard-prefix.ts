@@ -1,7 +1,7 @@
 import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
-import { MAX_PAGE_CALLS } from "../../states/inbox/admin/listed-call.ts";
+import { MAX_PAGE_CALLS } from "../../actors/inbox/admin/listed-call.ts";
 import type { CliContext } from "../context.ts";
 import { printJson } from "../output.ts";
 import { callCount } from "./call-output.ts";

@@ -15,7 +15,7 @@ export async function loadAttachServer(
   refuseExcludedFlags(config);
   refuseWorkersWithoutStore(config);
   if (config.workers) {
-    const { WorkerServer } = await import("../../workers/worker-server.ts");
+    const { WorkerServer } = await import("../../actors/workers/worker-server.ts");
     return (node, runtime) => new WorkerServer(node, runtime, mode);
   }
   const { AttachServer } = await import("../../attach/attach-server.ts");

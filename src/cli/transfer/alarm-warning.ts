@@ -1,5 +1,5 @@
 import { parseJsonObject } from "../../portable/faithful-json.ts";
-import { ALARM_ROWS, NAMED_ALARM_ROWS, parseAlarm } from "../../states/stored-alarm.ts";
+import { ALARM_ROWS, NAMED_ALARM_ROWS, parseAlarm } from "../../actors/alarms/stored-alarm.ts";
 import type { InputEntry } from "./input-format.ts";
 
 /** The warning for an alarm's entry that has neither a valid time nor only the error of a failed alarm. */

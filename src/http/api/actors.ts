@@ -4,7 +4,7 @@ import type { LogFields } from "../../observe/logger.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { withPassedCallers } from "../../owners/callers.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
-import { alarmToWire } from "../../states/alarms/listed-alarm.ts";
+import { alarmToWire } from "../../actors/alarms/listed-alarm.ts";
 import { entryToWire } from "./log-reads.ts";
 import { lastValidTimeOf } from "./log-writes.ts";
 

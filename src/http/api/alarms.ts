@@ -3,7 +3,7 @@ import { type AlarmPhase, HedgerowService } from "../../gen/hedgerow/v1/hedgerow
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
-import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../states/alarms/listed-alarm.ts";
+import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../actors/alarms/listed-alarm.ts";
 import { checkChangedPrefix } from "./check-changed-prefix.ts";
 
 const { method } = HedgerowService;

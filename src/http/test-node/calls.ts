@@ -6,7 +6,7 @@ import type { ClientParts } from "../../node/core.ts";
 import { isAlarmName } from "../../portable/alarm-policies.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import type { RingResult } from "../../states/key-steps.ts";
+import type { RingResult } from "../../actors/steps/key-steps.ts";
 
 /** Milliseconds between two checks of a condition. A test waits for the call, and each check is cheap. */
 const POLL_MS = 20;

@@ -3,7 +3,7 @@ import { SpillFreeRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb
 import type { LeaderHint } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { encode } from "../../../src/rpc/codec.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { LEASE_MS, Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";

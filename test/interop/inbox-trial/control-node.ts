@@ -1,4 +1,4 @@
-import { QueuedAttempts } from "../../../src/states/inbox/queued-attempts.ts";
+import { QueuedAttempts } from "../../../src/actors/inbox/queued-attempts.ts";
 import { PostgresInbox } from "../../../src/store/postgres/inbox/postgres-inbox.ts";
 
 /** Stores a step and deletes its call in two statements, which `run` orders. */

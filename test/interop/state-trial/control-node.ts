@@ -1,7 +1,7 @@
 // The program with one defect of its steps, which TEST_DEFECT names.
-import { DecidingAttempts } from "../../../src/states/deciding-attempts.ts";
+import { DecidingAttempts } from "../../../src/actors/alarms/attempts/deciding-attempts.ts";
 import { Outbox } from "../../../src/attach/outbox.ts";
-import { StoredKeys } from "../../../src/states/stored-keys.ts";
+import { StoredKeys } from "../../../src/actors/steps/stored-keys.ts";
 
 const { prototype } = StoredKeys;
 const { commit } = prototype;

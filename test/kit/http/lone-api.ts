@@ -9,7 +9,7 @@ import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
 import { SpillCalls } from "../../../src/node/spill-calls.ts";
 import { Spill } from "../../../src/spill/spill.ts";
-import { InboxAdmin } from "../../../src/states/inbox/admin/inbox-admin.ts";
+import { InboxAdmin } from "../../../src/actors/inbox/admin/inbox-admin.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";

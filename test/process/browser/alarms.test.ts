@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, spyOn } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { attach } from "../../../src/client/node.ts";
 import { actor, method, silentLogger } from "../../../src/index.ts";
-import { AlarmAdmin } from "../../../src/states/alarms/alarm-admin.ts";
+import { AlarmAdmin } from "../../../src/actors/alarms/alarm-admin.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";

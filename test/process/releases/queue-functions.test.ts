@@ -9,7 +9,7 @@ import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { startNode } from "../../unit/node/postgres/kit.ts";
-import { lists } from "../../unit/states/postgres/kit.ts";
+import { lists } from "../../unit/actors/inbox/postgres/kit.ts";
 
 describeWithPostgres("the functions that the last release has stored", () => {
   test("they keep their grants and their order beside today's functions, also after a rollback", async () => {

@@ -32,7 +32,7 @@ import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscriptio
 import { FIRST_WAIT_MS } from "../../../src/topics/followed-rings.ts";
 import { HOLD_MS, JOIN_HOLD_MS, MAX_HELD_BYTES } from "../../../src/topics/publisher-order.ts";
 import { RING_AGE_MS, RING_BYTES } from "../../../src/topics/topic-ring.ts";
-import { MAX_WORKERS } from "../../../src/workers/worker-server.ts";
+import { MAX_WORKERS } from "../../../src/actors/workers/worker-server.ts";
 import { ROOT } from "./manual.ts";
 
 const PAGE = readFileSync(join(ROOT, "docs/reference/limits.md"), "utf8");

@@ -23,12 +23,12 @@ const RANKS: readonly (readonly string[])[] = [
   ["semaphore"],
   ["claim-admin"],
   ["owners"],
-  ["states"],
   ["router"],
   ["schedules"],
   ["spill"],
   ["attach"],
-  ["workers"],
+  ["actors"],
+  ["actors/workers"],
   ["node"],
   ["http", "hedge-peers"],
   ["client"],
@@ -60,9 +60,10 @@ function isServer(part: string): boolean {
   return rankOf(part) > rankOf(HIGHEST_SHARED) && rankOf(part) < rankOf("client");
 }
 
-/** `src/lease/lease.ts` belongs to `lease`, `src/errors.ts` to itself. */
+/** `src/lease/lease.ts` belongs to `lease`, `src/errors.ts` to itself. A subfolder with a rank is a part of its own. */
 function partOf(path: string): string {
-  return path.split("/")[1] as string;
+  const [, folder = "", subfolder] = path.split("/");
+  return rankOf(`${folder}/${subfolder}`) < 0 ? folder : `${folder}/${subfolder}`;
 }
 
 /** Path of a relative import; null for a package. */

@@ -17,9 +17,9 @@ test.each([
   // A changed path, a check and a test that it chooses, and a test that it leaves out.
   ["src/lock/lock-queue.ts", "types", "process/locks", "process/schedules"],
   ["src/store/postgres/log.ts", "lint", "unit/node/postgres/round-trips", "process/sidecar"],
-  ["src/workers/worker-server.ts", "types", "process/worker-scopes", "process/locks"],
+  ["src/actors/workers/worker-server.ts", "types", "process/worker-scopes", "process/locks"],
   [
-    "src/workers/slow-start.ts",
+    "src/actors/workers/slow-start.ts",
     "types",
     "simulation/scenarios/slow/worker-neighbors",
     "process/locks",

@@ -2,8 +2,8 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError, Rejected } from "../../../src/errors.ts";
 import { RelayError } from "../../../src/messaging/relay-error.ts";
-import type { KeySteps } from "../../../src/states/key-steps.ts";
-import { ALARM_ROWS, healthOf } from "../../../src/states/stored-alarm.ts";
+import type { KeySteps } from "../../../src/actors/steps/key-steps.ts";
+import { ALARM_ROWS, healthOf } from "../../../src/actors/alarms/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { ALARM_TIMEOUT_MS, KEY, StepStory, untilAborted } from "./step-story.ts";
 

@@ -2,13 +2,13 @@ import type { DescMethodUnary } from "@bufbuild/protobuf";
 import type { StepRunner } from "../../../src/api/step-runner.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
-import type { PrefixAlarmCounts } from "../../../src/states/alarms/prefix-ringer.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import type { PrefixAlarmCounts } from "../../../src/actors/alarms/prefix-ringer.ts";
+import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import {
   ALARM_ROWS,
   NAMED_ALARM_ROWS,
   type StoredAlarm,
-} from "../../../src/states/stored-alarm.ts";
+} from "../../../src/actors/alarms/stored-alarm.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
 

@@ -10,7 +10,7 @@ import {
   prefixSettingName,
 } from "../../../src/keys/state-prefixes/prefix-setting.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import { PlainProcess } from "../states/plain-process.ts";
 import { findHandlerGaps } from "../../../src/node/handlers/handler-gaps.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";

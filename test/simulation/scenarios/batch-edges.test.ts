@@ -16,7 +16,7 @@ import { LockQueueClient } from "../../../src/lock/lock-queue-client.ts";
 import { MAX_LOCKS } from "../../../src/lock/lock-queue-server.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { ScheduleRows } from "../../../src/schedules/schedule-rows.ts";
-import { KeySteps } from "../../../src/states/key-steps.ts";
+import { KeySteps } from "../../../src/actors/steps/key-steps.ts";
 import type { LockStore } from "../../../src/store/ports.ts";
 import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";

@@ -4,7 +4,7 @@ import type { LogWriter } from "../../../src/keys/log-writer.ts";
 import { markOf } from "../../../src/keys/marks.ts";
 import { MAX_WRITE_KEYS } from "../../../src/keys/write.ts";
 import { MAX_KEY_BYTES } from "../../../src/limits.ts";
-import { ALARM_ROWS, NAMED_ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS, NAMED_ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, PREFIX, StepStory } from "./step-story.ts";
 

@@ -2,8 +2,8 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { RelayError } from "../../../src/messaging/relay-error.ts";
-import { DueAlarms } from "../../../src/states/due-alarms.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { DueAlarms } from "../../../src/actors/alarms/attempts/due-alarms.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, StepStory } from "./step-story.ts";
 

@@ -4,8 +4,8 @@ import { AlarmService, NoticeOutcome } from "../../../src/gen/hedgerow/v1/alarms
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { serve } from "../../../src/rpc/port.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
-import { LeaderAlarms } from "../../../src/states/alarms/leader-alarms.ts";
-import { NAMED_ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { LeaderAlarms } from "../../../src/actors/alarms/leader-alarms.ts";
+import { NAMED_ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed } from "../world/changed-store.ts";

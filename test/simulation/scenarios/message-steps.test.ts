@@ -2,8 +2,8 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../../src/peers/link/limits.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
-import { StoredKeys } from "../../../src/states/stored-keys.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
+import { StoredKeys } from "../../../src/actors/steps/stored-keys.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, PREFIX, StepStory, untilAborted } from "./step-story.ts";
 

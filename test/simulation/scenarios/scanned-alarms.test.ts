@@ -1,7 +1,7 @@
 // Alarms on a store where each read of changes scans all versions under its prefix, as Spanner does.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { sleep } from "../../../src/runtime/operation.ts";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { LogStore, Store } from "../../../src/store/ports.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed } from "../world/changed-store.ts";

@@ -1,6 +1,6 @@
 // States that a handler must not get, states that grow, and alarms that keep failing.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, StepStory } from "./step-story.ts";
 

@@ -6,7 +6,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
 import { ShardHolder } from "../../../src/owners/shard-holder.ts";
-import { StepLeaseServer } from "../../../src/workers/step-leases.ts";
+import { StepLeaseServer } from "../../../src/actors/workers/step-leases.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { serverOf, WorkerStory } from "../workers/worker-story.ts";

@@ -1,6 +1,6 @@
 import type { Core } from "../../../src/node/core.ts";
-import type { ListedAlarm } from "../../../src/states/alarms/listed-alarm.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import type { ListedAlarm } from "../../../src/actors/alarms/listed-alarm.ts";
+import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import type { KeyEnd } from "../../kit/histories/step-history.ts";
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import { KEYS, PREFIX } from "./handlers.ts";

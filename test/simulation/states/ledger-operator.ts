@@ -6,7 +6,7 @@ import {
   type ChangeAlarmRequest,
   ChangeAlarmRequestSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
+import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "../world/cluster.ts";
 import type { Prng } from "../world/prng.ts";
 import { KEYS, PREFIX } from "./handlers.ts";

@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import { textOf } from "../../../src/portable/message-data.ts";
-import type { Alarms } from "../../../src/states/alarms/alarms.ts";
-import type { ListedAlarm } from "../../../src/states/alarms/listed-alarm.ts";
+import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
+import type { ListedAlarm } from "../../../src/actors/alarms/listed-alarm.ts";
 import { SHARDS } from "../attach/grant-checker.ts";
 import { RECOVERY_MS } from "../attach/progress-checker.ts";
 import { Story } from "../scenarios/world.ts";

@@ -1,4 +1,4 @@
-import { ALARM_ROWS } from "../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { StoredEntry } from "../../../src/store/ports.ts";
 import type { KeyCommit } from "../../kit/histories/step-history.ts";
 import type { SimulatedCluster } from "../world/cluster.ts";

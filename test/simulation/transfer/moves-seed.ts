@@ -6,7 +6,7 @@ import {
   parseAlarm,
   parseNamedAlarms,
   type StoredAlarm,
-} from "../../../src/states/stored-alarm.ts";
+} from "../../../src/actors/alarms/stored-alarm.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { RECOVERY_MS } from "../attach/progress-checker.ts";
 import { Story } from "../scenarios/world.ts";

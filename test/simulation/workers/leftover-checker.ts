@@ -1,8 +1,8 @@
 import { RunStepEnd } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
 import type { Core } from "../../../src/node/core.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import type { StepCall } from "../../../src/workers/step-call.ts";
-import type { Worker } from "../../../src/workers/worker.ts";
+import type { StepCall } from "../../../src/actors/workers/step-call.ts";
+import type { Worker } from "../../../src/actors/workers/worker.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../../src/portable/checked-key-state.ts";
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import { serverOf, WorkerStory } from "./worker-story.ts";

@@ -5,7 +5,7 @@ import type { NodeConfig } from "../../../src/node/config.ts";
 import { Core, type NodeDependencies } from "../../../src/node/core.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import { WorkerServer } from "../../../src/workers/worker-server.ts";
+import { WorkerServer } from "../../../src/actors/workers/worker-server.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { Machine, MAX_DRIFT } from "./machine.ts";

@@ -6,7 +6,7 @@ import { Hedgerow } from "../../../src/hedgerow.ts";
 import { attach, keyState } from "../../../src/client/node.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
-import { InboxMetrics } from "../../../src/states/inbox/admin/inbox-metrics.ts";
+import { InboxMetrics } from "../../../src/actors/inbox/admin/inbox-metrics.ts";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";

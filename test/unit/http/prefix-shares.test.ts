@@ -7,7 +7,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { createClientApi } from "../../../src/http/api/client-api.ts";
 import { Hedgerow, memoryNetwork } from "../../../src/index.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { WorkerServer } from "../../../src/workers/worker-server.ts";
+import { WorkerServer } from "../../../src/actors/workers/worker-server.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 import { STALL_PROOF } from "../../kit/started.ts";

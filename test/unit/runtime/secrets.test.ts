@@ -5,7 +5,7 @@ import {
   postponedProgress,
   rejectedProgress,
   restingProgress,
-} from "../../../src/states/inbox/call-rules.ts";
+} from "../../../src/actors/inbox/call-rules.ts";
 import type { StoredCall } from "../../../src/store/inbox-ports.ts";
 
 // Each text has its secrets between < and >.

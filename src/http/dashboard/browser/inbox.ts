@@ -11,7 +11,7 @@ const EVERY_MS = 3_000;
 const BACKLOG_EVERY_MS = 10_000;
 /** A database without an inbox seldom gets one. */
 const UNUSED_EVERY_MS = 60_000;
-/** As in `states/inbox/admin/listed-call.ts`. The page can load only modules of this folder. */
+/** As in `actors/inbox/admin/listed-call.ts`. The page can load only modules of this folder. */
 const LATE_SECONDS = 10;
 
 /** Shows the counts of queued calls and their concerns, and in the view of actors the first calls with an error. */

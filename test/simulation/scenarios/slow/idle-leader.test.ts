@@ -1,7 +1,7 @@
 // The queries of an idle leader, in today's simulation and in that of 0.7.0 with its own source.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { NAMED_ALARM_ROWS } from "../../../../src/states/stored-alarm.ts";
+import { NAMED_ALARM_ROWS } from "../../../../src/actors/alarms/stored-alarm.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import { RELEASE_32E72245 } from "../../../kit/released.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";

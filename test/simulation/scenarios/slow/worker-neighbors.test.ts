@@ -3,7 +3,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import type { KeyStep } from "../../../../src/api/key-states.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { NodeConfig } from "../../../../src/node/config.ts";
-import { ALARM_ROWS } from "../../../../src/states/stored-alarm.ts";
+import { ALARM_ROWS } from "../../../../src/actors/alarms/stored-alarm.ts";
 import { stepRunnerOf } from "../../../kit/step-runner.ts";
 import { PREFIX } from "../step-story.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";

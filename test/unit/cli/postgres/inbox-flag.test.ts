@@ -19,7 +19,7 @@ import { Subscription } from "../../../process/subscriptions.ts";
 import { managedPostgres } from "../../../repo/docs/managed-postgres.ts";
 import { blockWith } from "../../../repo/docs/shell.ts";
 import { startNode } from "../../node/postgres/kit.ts";
-import { lists } from "../../states/postgres/kit.ts";
+import { lists } from "../../actors/inbox/postgres/kit.ts";
 
 const CHECKS = ["inbox", "rights", "row security", "backup"];
 const HEALTHY = "0 waiting, none late, stopped or rejected";

@@ -1,0 +1,228 @@
+// Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
+import type { StepRunner } from "../../../api/step-runner.ts";
+import { isWithinShare } from "../../../concurrency/prefix-gate.ts";
+import { SERVICE_BOUNDS } from "../../../messaging/service-bounds.ts";
+import type { OwnTurn } from "../../../owners/key-messages.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../../portable/checked-key-state.ts";
+import { onAbort } from "../../../runtime/abort.ts";
+import type { Clock } from "../../../runtime/runtime.ts";
+import { keyMovedError } from "../../../owners/step-errors.ts";
+
+/** Share of the service's concurrent handlers that the alarms of all prefixes may take. Messages keep the rest. */
+const ALARM_SHARE = 7 / 8;
+/** A prefix that holds no slot still gets one until alarms take this share of the service's concurrent handlers. */
+const FIRST_SLOT_SHARE = 15 / 16;
+/**
+ * A prefix may hold at most this many slots for each slot that is still free, so some remain for other prefixes. Of
+ * 224 slots, a single prefix gets 192.
+ */
+const HELD_PER_FREE = 6;
+/** Share of a prefix's slots that retries may take. First attempts keep the rest, however many alarms fail slowly. */
+const RETRY_SHARE = 3 / 4;
+/**
+ * Milliseconds after which `isBlocked` reports a waiting attempt. The attempt also tries again at this interval, for an
+ * ordinary slot or for one from `#tryTakeSpare`.
+ */
+const BLOCKED_MS = 1_000;
+/**
+ * An attempt stops waiting for a slot after this many milliseconds, since the alarm that it has read may be outdated.
+ * The node tries again when the leader next reports the alarm as due, or a message for the key arrives.
+ */
+const MAX_WAIT_MS = 5_000;
+
+/** Limit of the states and messages of all attempts that hold slots. The thousands of attempts of workers reach it even with small states. */
+const MAX_BYTES = 48 * 1024 * 1024;
+/** Maximum keys of a prefix that are being read or wait for a slot. Each holds its state, which no slot counts yet. */
+const MAX_WITHOUT_SLOT = MAX_CONCURRENT_ALARMS;
+
+/** No state prefix begins with this text, since keys that begin with `__` are reserved. */
+const QUEUED = "__queued/";
+
+/** Returns the name under which a prefix's queued calls take slots. */
+export function queuedShareOf(prefix: string): string {
+  return QUEUED + prefix;
+}
+
+export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarmDepth">;
+
+interface Waiter {
+  readonly prefix: string;
+  readonly isRetry: boolean;
+  readonly bytes: number;
+  readonly turn: SlotTurn;
+  readonly since: number;
+  readonly end: (slot: Disposable | null) => void;
+}
+
+/** Limits the alarm handlers that run on this node: by the limit of each prefix, and for all prefixes together. */
+export class AlarmSlots {
+  readonly #heldByPrefix = new Map<string, number>();
+  /** The part of `#heldByPrefix` that retries hold. */
+  readonly #retriesByPrefix = new Map<string, number>();
+  readonly #bytesByPrefix = new Map<string, number>();
+  #held = 0;
+  #bytes = 0;
+  /** The spare slots that `#tryTakeSpare` has handed out, each named "DEPTH PREFIX". */
+  readonly #spares = new Set<string>();
+  /** The attempts that wait for a slot, by key, oldest first. */
+  readonly #waiters = new Map<string, Waiter>();
+  /**
+   * Whether the next free slot goes to an urgent waiter: an alarm that holds up a message, or else a first attempt.
+   * Every second slot goes to the oldest waiter instead, so none starves.
+   */
+  #prefersUrgent = true;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly runner: StepRunner,
+    private readonly statePrefixes: () => readonly string[],
+  ) {}
+
+  /** A slot, until it is disposed; null if none is free. `bytes` is the size of the attempt's state and message. */
+  tryTake(prefix: string, isRetry = false, bytes = 0): Disposable | null {
+    if (!this.hasFreeSlot(prefix, isRetry)) return null;
+    this.#count(prefix, isRetry, bytes, 1);
+    return disposableOf(() => {
+      this.#count(prefix, isRetry, bytes, -1);
+      this.#admitWaiters();
+    });
+  }
+
+  hasFreeSlot(prefix: string, isRetry = false): boolean {
+    const held = this.#heldByPrefix.get(prefix) ?? 0;
+    const free = this.#sharedLimit(held === 0) - this.#held;
+    const limit = this.#limitOf(prefix);
+    if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
+    if (!isWithinShare(this.#bytesByPrefix.get(prefix) ?? 0, this.#bytes, MAX_BYTES)) return false;
+    if (!isRetry) return true;
+    // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
+    const capacity = Math.min(limit, partOf(held + free));
+    const retries = this.#retriesByPrefix.get(prefix) ?? 0;
+    return retries < Math.max(1, Math.floor(RETRY_SHARE * capacity));
+  }
+
+  /** Maximum slots of a prefix's alarms, or of its queued calls, while nothing else holds one. */
+  capacityOf(prefix: string): number {
+    const limit = this.runner.maxConcurrentAlarms?.(prefix) ?? MAX_CONCURRENT_ALARMS;
+    return Math.max(1, Math.min(limit, partOf(this.#sharedLimit(false))));
+  }
+
+  /** Maximum keys in progress for a prefix's alarms, or for its queued calls. It grows with the slots that they hold. */
+  windowOf(share: string): number {
+    return (this.#heldByPrefix.get(share) ?? 0) + MAX_WITHOUT_SLOT;
+  }
+
+  /** A limit that the user has set covers the prefix's alarms and queued calls together, so each gets what the other leaves. */
+  #limitOf(share: string): number {
+    const prefix = share.startsWith(QUEUED) ? share.slice(QUEUED.length) : share;
+    const limit = this.runner.maxConcurrentAlarms?.(prefix);
+    if (limit === undefined) return MAX_CONCURRENT_ALARMS;
+    return limit - (this.#heldByPrefix.get(share === prefix ? queuedShareOf(prefix) : prefix) ?? 0);
+  }
+
+  /** The limit of all prefixes together. It is higher for a prefix's first slot, so a hung prefix cannot stop another. */
+  #sharedLimit(isFirstSlot: boolean): number {
+    const handlers = this.runner.maxConcurrentSteps ?? SERVICE_BOUNDS.running;
+    const reserved = handlers > 1 && this.statePrefixes().length > 1 ? 1 : 0;
+    const highest = Math.max(1 + reserved, Math.floor(FIRST_SLOT_SHARE * handlers));
+    if (isFirstSlot) return highest;
+    return Math.min(Math.floor(ALARM_SHARE * handlers), highest - reserved);
+  }
+
+  /** Waits for a slot after `tryTake` has failed. Returns null after 5 s. Throws `moved` if this node loses the key. */
+  async wait(
+    prefix: string,
+    turn: SlotTurn,
+    isRetry: boolean,
+    bytes = 0,
+  ): Promise<Disposable | null> {
+    const { key, signal } = turn.owned;
+    if (signal.aborted) throw keyMovedError(key);
+    const { promise, resolve } = Promise.withResolvers<Disposable | null>();
+    const end = (slot: Disposable | null) => {
+      this.#waiters.delete(key);
+      timer.cancel();
+      unfollow();
+      resolve(slot);
+    };
+    const waiter = { prefix, isRetry, bytes, turn, since: this.clock.now(), end };
+    const retry = () => {
+      // Check for a free slot again, since the service may have restarted with a higher limit.
+      const slot = this.tryTake(prefix, isRetry, bytes) ?? this.#tryTakeSpare(waiter);
+      if (slot !== null || this.clock.now() - waiter.since >= MAX_WAIT_MS) end(slot);
+      else timer = this.clock.schedule(BLOCKED_MS, retry);
+    };
+    let timer = this.clock.schedule(BLOCKED_MS, retry);
+    const unfollow = onAbort(signal, () => end(null));
+    this.#waiters.set(key, waiter);
+    const slot = await promise;
+    if (slot === null && signal.aborted) throw keyMovedError(key);
+    return slot;
+  }
+
+  /** Whether the key's alarm has waited for a slot for at least a second. */
+  isBlocked(key: string): boolean {
+    return this.clock.now() - (this.#waiters.get(key)?.since ?? Infinity) >= BLOCKED_MS;
+  }
+
+  /**
+   * Gives a slot beyond the limits to an alarm for which another alarm's handler waits. Say all slots are held by
+   * handlers that call other actors, whose own due alarms must run before those calls. Without a spare slot none
+   * would ever end. Such calls can nest, so a prefix has one spare slot for each depth, which is the number of alarm
+   * handlers in the chain of callers.
+   */
+  #tryTakeSpare({ prefix, turn }: Waiter): Disposable | null {
+    const depth = turn.waitingAlarmDepth();
+    const name = `${depth} ${prefix}`;
+    if (depth === 0 || this.#spares.has(name)) return null;
+    this.#spares.add(name);
+    return disposableOf(() => {
+      this.#spares.delete(name);
+      const next = this.#waiters
+        .values()
+        .find((each) => each.prefix === prefix && each.turn.waitingAlarmDepth() === depth);
+      next?.end(this.#tryTakeSpare(next));
+    });
+  }
+
+  #admitWaiters(): void {
+    while (this.#waiters.size > 0) {
+      const ready = () =>
+        this.#waiters.values().filter(({ prefix, isRetry }) => this.hasFreeSlot(prefix, isRetry));
+      const oldest = ready().next().value;
+      if (oldest === undefined) return;
+      const urgent =
+        this.#prefersUrgent &&
+        (ready().find(({ turn }) => turn.waitingMessages() > 0) ??
+          (oldest.isRetry && ready().find(({ isRetry }) => !isRetry)));
+      const next = urgent || oldest;
+      this.#prefersUrgent = !urgent;
+      next.end(this.tryTake(next.prefix, next.isRetry, next.bytes));
+    }
+  }
+
+  #count(prefix: string, isRetry: boolean, bytes: number, change: 1 | -1): void {
+    addTo(this.#heldByPrefix, prefix, change);
+    if (isRetry) addTo(this.#retriesByPrefix, prefix, change);
+    addTo(this.#bytesByPrefix, prefix, change * bytes);
+    this.#held += change;
+    this.#bytes += change * bytes;
+  }
+}
+
+/** Returns how many of these slots one prefix may hold. */
+function partOf(slots: number): number {
+  return Math.ceil((slots * HELD_PER_FREE) / (HELD_PER_FREE + 1));
+}
+
+function addTo(counts: Map<string, number>, prefix: string, change: number): void {
+  const count = (counts.get(prefix) ?? 0) + change;
+  if (count === 0) counts.delete(prefix);
+  else counts.set(prefix, count);
+}
+
+function disposableOf(release: () => void): Disposable {
+  const stack = new DisposableStack();
+  stack.defer(release);
+  return stack;
+}

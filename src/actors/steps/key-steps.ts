@@ -1,0 +1,255 @@
+import type { StepRunner } from "../../api/step-runner.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { Log } from "../../keys/log.ts";
+import { missingPrefixesText } from "../../keys/state-prefixes/missing-prefixes.ts";
+import { describeStatePrefixes } from "../../keys/state-prefixes/prefix-checks.ts";
+import { parseToken } from "../../lease/row-name.ts";
+import { checkText, exceeds } from "../../limits.ts";
+import { RelayError } from "../../messaging/relay-error.ts";
+import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import type { TraceCall } from "../../observe/trace-context.ts";
+import type { StepHandler, StepMessage } from "../../owners/key-messages.ts";
+import type { Owners } from "../../owners/owners.ts";
+import type { AbandonedHandlersOptions } from "../../portable/abandoned-handlers.ts";
+import { MAX_STATE_BYTES } from "../../portable/state-json.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { InboxStore } from "../../store/inbox-ports.ts";
+import type { RestoreHold } from "../../store/restore-hold.ts";
+import { OwnedActors } from "../admin/owned-actors.ts";
+import { AlarmAttempts, type RingResult } from "../alarms/attempts/alarm-attempts.ts";
+import { AlarmSlots } from "../alarms/attempts/alarm-slots.ts";
+import type { AlarmCue } from "../alarms/attempts/attempt-plan.ts";
+import { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
+import { DueAlarms } from "../alarms/attempts/due-alarms.ts";
+import { QueuedAttempts } from "../inbox/queued-attempts.ts";
+import { MessageSteps } from "./message-steps.ts";
+import { Outages } from "../alarms/attempts/outages.ts";
+import { StateVersions } from "./state-versions.ts";
+import { noStateHandlerError } from "../../owners/step-errors.ts";
+import type { StepMetrics } from "./step-metrics.ts";
+import { MAX_STATE_KEY_BYTES } from "../alarms/stored-alarm.ts";
+import { StoredKeys } from "./stored-keys.ts";
+
+export type { RingResult } from "../alarms/attempts/alarm-attempts.ts";
+
+/** Bytes above which a stored state causes a warning. */
+const LARGE_STATE_BYTES = 0.75 * MAX_STATE_BYTES;
+/** Milliseconds for which an alarm waits for its key's turn. It waits again when the leader next reports it as due. */
+const TURN_TIMEOUT_MS = 30_000;
+/**
+ * Milliseconds for which `ring` delays its result after an attempt that was undone, as when no handler got it.
+ * Restoring the stored alarm makes the leader report it as due again at once, so without the pause the two nodes
+ * would spin.
+ */
+const TAKEN_BACK_PAUSE_MS = 1_000;
+
+export interface KeyStepsOptions extends AbandonedHandlersOptions {
+  /** This node's address. */
+  readonly self: string;
+  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+  readonly owners: Pick<
+    Owners,
+    "messages" | "invalidate" | "observe" | "shardHolder" | "keyShards"
+  >;
+  /** Calls the service's handlers. Undefined if this node has none for keys with a state. */
+  readonly runner: StepRunner | undefined;
+  /** Undefined: the store has no queued calls. */
+  readonly inbox?: InboxStore | undefined;
+  readonly metrics: StepMetrics;
+  readonly restoreHold: RestoreHold;
+  /** Undefined without tracing. */
+  readonly traceCall?: TraceCall | undefined;
+  /** False only in tests that must fail without the safety checks of commits. See `StoredKeysOptions.protections`. */
+  readonly protections: boolean;
+}
+
+export interface RingOptions {
+  /** Whether the alarm fires before its time. Only nodes that are started for tests use it. Default false. */
+  readonly force?: boolean | undefined;
+  /** See `AlarmCue.onCalled`. */
+  readonly onCalled?: (() => void) | undefined;
+}
+
+/**
+ * Runs the steps of the keys that this node owns.
+ *
+ * `MessageSteps`, `AlarmAttempts` and `QueuedAttempts` each run one kind of step. `StoredKeys` loads and commits for
+ * all, and the `StepRunner` calls the user's handler.
+ */
+export class KeySteps {
+  /** Runs an operator's calls, each in its key's turn. */
+  readonly ownedActors: OwnedActors;
+  /** Undefined if the store has no queued calls. */
+  readonly queuedAttempts: QueuedAttempts | undefined;
+  readonly #keys: StoredKeys;
+  readonly #messages: MessageSteps;
+  readonly #alarms: AlarmAttempts;
+  readonly #slots: AlarmSlots;
+  readonly #warner: RateLimitedWarner;
+  /** The calls of `ring` that are in progress, by key. */
+  readonly #rings = new Map<string, Promise<RingResult>>();
+
+  constructor(private readonly options: KeyStepsOptions) {
+    const { runtime, log, owners, protections, self, runner = missingRunner(self) } = options;
+    const { clock } = runtime;
+    this.#keys = new StoredKeys({
+      clock,
+      log,
+      protections,
+      hasNamedAlarms: (key) => this.hasNamedAlarms(log.statePrefixes.prefixOf(key) ?? ""),
+      replaceToken: ({ name, token }) =>
+        owners.invalidate({ name, token: parseToken("token", token) }),
+      onStateStored: (key, state) => this.#warnIfLarge(key, state),
+    });
+    const versions = new StateVersions(runner);
+    const deciding = new DecidingAttempts(clock, options.shutdown, runner.isolatesAttempts);
+    const outages = new Outages(clock, () => owners.shardHolder.outageAt);
+    const shared = { ...options, clock, keys: this.#keys, runner, versions, deciding, outages };
+    this.#slots = new AlarmSlots(clock, runner, () => log.statePrefixes.all());
+    this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
+    const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });
+    this.#messages = new MessageSteps({ ...shared, dueAlarms });
+    const { inbox } = options;
+    this.queuedAttempts =
+      inbox && new QueuedAttempts({ ...shared, inbox, dueAlarms, slots: this.#slots });
+    this.ownedActors = new OwnedActors({ ...shared, attempts: this.#alarms });
+    this.#warner = new RateLimitedWarner(clock, options.logger);
+  }
+
+  /**
+   * The handler of a key's messages; undefined if they go to `onKey`, the user's handler for keys without a state.
+   * Needs no I/O.
+   */
+  handlerOf(key: string): StepHandler | undefined {
+    const prefix = this.options.log.statePrefixes.prefixOf(key) ?? this.#handledPrefixOf(key);
+    return prefix === undefined ? undefined : this.#handle;
+  }
+
+  /**
+   * Takes the key's turn, and runs one attempt of its earliest alarm if that is due. `knownTimestamp` is the
+   * timestamp of the alarm's row as the leader has seen it. A second call for the same key gets the result of the
+   * running call. Throws `moved` if this node does not own the key, `timeout` or `handler_failed` if a handler keeps
+   * the key's turn, and the errors of the store.
+   */
+  ring(
+    key: string,
+    knownTimestamp: number,
+    { force = false, onCalled }: RingOptions = {},
+  ): Promise<RingResult> {
+    const running = this.#rings.get(key);
+    if (running === undefined) {
+      const ring = this.#ring(key, { knownTimestamp, force, onCalled }).finally(() =>
+        this.#rings.delete(key),
+      );
+      this.#rings.set(key, ring);
+      return ring;
+    }
+    if (!force) return running;
+    return running.then((result) =>
+      result.kind === "ran" || result.kind === "failed" ? result : this.ring(key, 0, { force }),
+    );
+  }
+
+  /** Like `ring` with `force`, for the alarm with this name. Only nodes that are started for tests use it. */
+  ringNamed(key: string, name: string): Promise<RingResult> {
+    return this.#ring(key, { knownTimestamp: 0, force: true, name });
+  }
+
+  /** Whether the service declares named alarms for this prefix. */
+  hasNamedAlarms(prefix: string): boolean {
+    return this.options.runner?.namedAlarms?.(prefix) !== undefined;
+  }
+
+  /** Number of the processes that take the prefix's steps now. */
+  processCount(prefix: string): number {
+    return this.options.runner?.processCount?.(prefix) ?? 1;
+  }
+
+  /** The number of the prefix's alarms that this node can work on now. */
+  alarmCapacityOf(prefix: string): number {
+    return Math.min(this.#slots.capacityOf(prefix), this.#slots.windowOf(prefix));
+  }
+
+  /** Whether the key's alarm has waited for at least a second because too many alarm handlers are running. */
+  isBlocked(key: string): boolean {
+    return this.#slots.isBlocked(key);
+  }
+
+  /** Resolves when no commit of a step and no attempt of a queued call is in progress, or after 2 s. */
+  async stepsEnded(): Promise<void> {
+    await Promise.all([this.#keys.commitsEnded(), this.queuedAttempts?.runsEnded()]);
+  }
+
+  readonly #handle = async (message: StepMessage): Promise<Uint8Array> => {
+    const { key } = message.context;
+    try {
+      const prefix =
+        this.options.log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
+      if (prefix === null) throw this.#noPrefixError(key);
+      checkText("a key with a state", key, MAX_STATE_KEY_BYTES);
+      return await this.#messages.handle(prefix, message);
+    } catch (error) {
+      throw new RelayError(HedgerowError.from(error));
+    }
+  };
+
+  async #ring(key: string, cue: Omit<AlarmCue, "prefix">): Promise<RingResult> {
+    const { runtime, log, owners, shutdown } = this.options;
+    const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
+    if (prefix === null) return { kind: "no_alarm" };
+    let pauseMs = 0;
+    const turn = await owners.messages.takeTurn(key, "onAlarm", TURN_TIMEOUT_MS);
+    try {
+      return await this.#alarms.ring(
+        turn,
+        { ...cue, prefix },
+        () => (pauseMs = TAKEN_BACK_PAUSE_MS),
+      );
+    } finally {
+      turn.release();
+      // Skip the pause if the key has moved, so the leader can notify the next owner at once.
+      const isOwned = turn.owned.heldForMs > 0;
+      if (pauseMs > 0 && isOwned && !cue.force) await sleep(runtime.clock, pauseMs, shutdown);
+    }
+  }
+
+  /** Returns the prefix under which the service handles this key, even if the cluster has no such state prefix. */
+  #handledPrefixOf(key: string): string | undefined {
+    return this.options.runner?.prefixes?.find((prefix) => key.startsWith(prefix));
+  }
+
+  #noPrefixError(key: string): HedgerowError {
+    const prefix = this.#handledPrefixOf(key);
+    const existing = this.options.log.statePrefixes.all();
+    const text =
+      prefix === undefined
+        ? `${JSON.stringify(key)} is under no state prefix any more: add one with \`hedgerow states add\``
+        : `${JSON.stringify(key)} has a handler, but ${missingPrefixesText([prefix], existing)}`;
+    const facts = { foreignParts: [describeStatePrefixes(existing)] };
+    return new HedgerowError("no_handler", `sendToOwner: ${text}`, { facts });
+  }
+
+  #warnIfLarge(key: string, state: string): void {
+    if (!exceeds(state, LARGE_STATE_BYTES)) return;
+    this.options.metrics.largeStates++;
+    const problem = `a state nears the limit of ${MAX_STATE_BYTES} bytes, beyond which its steps fail`;
+    const fields = { key, bytes: Buffer.byteLength(state) };
+    this.#warner.warn("large", `${problem}: drop old entries, or use more keys`, fields);
+  }
+
+  /** Reads the prefixes again, since one may be newer than this node's list. Throws the store's errors. */
+  async #readPrefixOf(key: string): Promise<string | null> {
+    const { log, shutdown } = this.options;
+    await log.statePrefixes.refresh({ signal: shutdown });
+    return log.statePrefixes.prefixOf(key);
+  }
+}
+
+/** The runner of a node that has no handlers for keys with a state. */
+function missingRunner(self: string): StepRunner {
+  return {
+    versionOf: () => null,
+    alarmTimeoutMs: () => null,
+    run: ({ prefix }) => Promise.reject(new RelayError(noStateHandlerError(self, prefix))),
+  };
+}

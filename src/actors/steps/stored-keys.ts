@@ -1,0 +1,374 @@
+// A key's state, its alarm without a name, and its named alarms are three rows of the store. A direct write is a write
+// of such a row that bypasses the handler. The fence makes the database refuse a commit once the key's shard has a
+// newer fencing token.
+import type { LogEntry, PutResult, Transaction } from "../../api/keys.ts";
+import type { OwnedKey } from "../../api/owners.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
+import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
+import type { Log } from "../../keys/log.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { CallRecord } from "./call-records.ts";
+import { StateCache } from "./state-cache.ts";
+import { directWriteError, keyMovedError } from "../../owners/step-errors.ts";
+import {
+  ALARM_ROWS,
+  formatNamedAlarms,
+  NAMED_ALARM_ROWS,
+  type NamedAlarms,
+  parseAlarm,
+  parseNamedAlarms,
+  type StoredAlarm,
+} from "../alarms/stored-alarm.ts";
+
+/**
+ * Milliseconds after which a cached key is read again before its step. This only limits how stale a state a handler
+ * can see after a direct write. Such a step is discarded anyway, since the rows' versions no longer match.
+ */
+const MAX_CACHED_MS = 10_000;
+/** Milliseconds for which a stopping node waits for the commits in progress, as for its other calls to the store. */
+export const LAST_COMMITS_MS = 2_000;
+/**
+ * The `limit` of a read of a row. With an explicit limit of 1, `get` returns the newest version even if it is a
+ * tombstone.
+ */
+const NEWEST_VERSION = 1;
+/** Estimated memory of one named alarm in the cache, in characters, without its error text. */
+const NAMED_ALARM_CHARACTERS = 100;
+const NO_ROW: Row<never> = { value: null, version: "", timestamp: 0 };
+
+/** The newest version of a state or of an alarm. */
+interface Row<Value> {
+  /** null: there is no version, or it is a tombstone. */
+  readonly value: Value | null;
+  /**
+   * The version that a commit requires the row to have. For a deleted row it is the tombstone's version. The condition
+   * "absent" ("") would work too, but is slow: the database would first refuse the leader's whole batch of writes, and
+   * the leader would have to read the rows before it tries again.
+   */
+  readonly version: string;
+  readonly timestamp: number;
+}
+
+/** A key's state and alarms. */
+export interface KeyRows {
+  readonly state: Row<string>;
+  readonly alarm: Row<StoredAlarm>;
+  /** undefined: not read, since the key's handler declares no named alarms. */
+  readonly named?: Row<NamedAlarms> | undefined;
+}
+
+/** A key's rows, as its owner has read or written them. */
+export interface StoredKey extends KeyRows {
+  /** The fencing token under which the owner has read or written the rows. */
+  readonly token: string;
+  /**
+   * When that read or commit began, by the monotonic clock. The rows are known to have been current at some time
+   * after it.
+   */
+  readonly checkedAt: number;
+  /** Id of the queued call (see inbox/) that the commit of these rows has deleted from the queue, if any. */
+  readonly deletedCall?: string | undefined;
+}
+
+/** New values of a key. undefined: unchanged; null: deleted. */
+export interface KeyChange {
+  readonly state?: string | null | undefined;
+  readonly alarm?: StoredAlarm | null | undefined;
+  readonly named?: NamedAlarms | null | undefined;
+  readonly call?: CallRecord | undefined;
+  /** Id of a queued call that the commit deletes from the queue. The commit fails if the call no longer waits there. */
+  readonly queuedCall?: string | undefined;
+}
+
+/** The rows whose versions a commit checks: those of the state and of the alarms, or only the latter. */
+type CheckedRows = "both" | "alarm";
+
+export interface StoredKeysOptions {
+  readonly clock: Clock;
+  readonly log: Pick<Log, "reader" | "writer">;
+  /**
+   * False only in negative controls, which are tests that must fail without the safety checks. Commits then have no
+   * fence or conditions, and the cache is always trusted.
+   */
+  readonly protections: boolean;
+  readonly hasNamedAlarms: (key: string) => boolean;
+  /**
+   * Ends this node's ownership of the key's shard under this token. The node takes the shard again, with a new token.
+   */
+  readonly replaceToken: (owned: OwnedKey) => void;
+  readonly onStateStored: (key: string, state: string) => void;
+}
+
+/** Reads, caches and commits the states and alarms of this node's keys. The caller has the key's turn. */
+export class StoredKeys {
+  readonly #cache: StateCache<StoredKey>;
+  readonly #commits = new CallGate();
+
+  constructor(private readonly options: StoredKeysOptions) {
+    this.#cache = new StateCache(options.clock, charactersOf);
+  }
+
+  /**
+   * Returns the key's rows as this node has last read or written them under its current fencing token; null if they
+   * must be loaded. A direct write may have replaced them since.
+   */
+  cached({ key, token }: OwnedKey): StoredKey | null {
+    const { clock, protections, hasNamedAlarms } = this.options;
+    const stored = this.#cache.get(key);
+    if (stored === undefined || (stored.named === undefined && hasNamedAlarms(key))) return null;
+    if (!protections) return stored;
+    const isUsable = stored.token === token && clock.now() - stored.checkedAt < MAX_CACHED_MS;
+    return isUsable ? stored : null;
+  }
+
+  forget(key: string): void {
+    this.#cache.delete(key);
+  }
+
+  /** Reads the key's rows. If the key has alarms but no state, deletes the alarms. Throws the errors of `commit`. */
+  async load(owned: OwnedKey): Promise<StoredKey> {
+    const stored = await this.#read(owned);
+    if (stored.state.value !== null || !(stored.alarm.value || stored.named?.value)) return stored;
+    const withoutAlarms = await this.commit(owned, stored, {
+      alarm: stored.alarm.value ? null : undefined,
+      named: stored.named?.value ? null : undefined,
+    });
+    if (withoutAlarms === null) throw directWriteError(owned.key);
+    return withoutAlarms;
+  }
+
+  /**
+   * Reads `row`, which has the recorded result of a call with an id; null if there is none. The key's turn and the
+   * fence keep the row unchanged until the commit.
+   */
+  async readCall(owned: OwnedKey, row: string): Promise<string | null> {
+    try {
+      const [entry] = await this.options.log.reader.get(row, { signal: owned.signal });
+      return entry?.value ?? null;
+    } catch (error) {
+      throw readError(owned, error);
+    }
+  }
+
+  /**
+   * Whether `stored` was still current at some moment after `time`. Reads the key, unless `stored.checkedAt` proves
+   * that already.
+   */
+  async isCurrentAfter(owned: OwnedKey, stored: StoredKey, time: number): Promise<boolean> {
+    if (stored.checkedAt > time || !this.options.protections) return true;
+    const newest = await this.#read(owned);
+    const isSame =
+      isSameRow(stored.state, newest.state) &&
+      isSameRow(stored.alarm, newest.alarm) &&
+      isSameRow(stored.named ?? NO_ROW, newest.named ?? NO_ROW);
+    if (!isSame) this.forget(owned.key);
+    return isSame;
+  }
+
+  /**
+   * Writes the change in one fenced transaction, if the rows still have the versions of `stored`. Returns null if they
+   * have not. Throws `outcome_unknown`, or an error that says that nothing was stored.
+   */
+  async commit(
+    owned: OwnedKey,
+    stored: StoredKey,
+    change: KeyChange,
+    checked: CheckedRows = "both",
+  ): Promise<StoredKey | null> {
+    const checkedAt = this.options.clock.now();
+    const leave = this.#commits.enter();
+    try {
+      const written = await this.#transact(owned, stored, change, checked);
+      const state = rowAfter(stored.state, change.state, written);
+      const alarm = rowAfter(stored.alarm, change.alarm, written);
+      const named = stored.named && rowAfter(stored.named, change.named, written);
+      const committed = {
+        state,
+        alarm,
+        named,
+        token: owned.token,
+        checkedAt,
+        deletedCall: change.queuedCall,
+      };
+      if (checked === "both") this.#cache.set(owned.key, committed);
+      else this.forget(owned.key);
+      if (typeof change.state === "string") this.options.onStateStored(owned.key, change.state);
+      return committed;
+    } catch (error) {
+      this.forget(owned.key);
+      if (HedgerowError.is(error, "conflict")) return null;
+      throw this.#onCommitFailed(owned, HedgerowError.from(error));
+    } finally {
+      leave();
+    }
+  }
+
+  /** Purges rows of the key in one fenced commit. Throws like `commit`. */
+  async purge(owned: OwnedKey, rows: readonly string[]): Promise<void> {
+    const leave = this.#commits.enter();
+    try {
+      await this.options.log.writer.purgeAll(rows, { fence: this.fenceOf(owned) });
+    } catch (error) {
+      throw this.#onCommitFailed(owned, HedgerowError.from(error));
+    } finally {
+      this.forget(owned.key);
+      leave();
+    }
+  }
+
+  /** Resolves when no commit is in progress, or after 2 s. */
+  commitsEnded(): Promise<void> {
+    return this.#commits.drained(this.options.clock, LAST_COMMITS_MS);
+  }
+
+  /** Returns the fence of a commit. It is a method so a test can replace it, and show that the fence is needed. */
+  fenceOf(owned: OwnedKey): OwnedKey | undefined {
+    return this.options.protections ? owned : undefined;
+  }
+
+  /** Returns the versions that a commit requires. A test replaces this method too. */
+  conditionsOf(key: string, stored: StoredKey, checked: CheckedRows): Conditions {
+    if (!this.options.protections) return [];
+    const conditions = checked === "both" ? [{ key, version: stored.state.version }] : [];
+    conditions.push({ key: ALARM_ROWS + key, version: stored.alarm.version });
+    if (stored.named)
+      conditions.push({ key: NAMED_ALARM_ROWS + key, version: stored.named.version });
+    return conditions;
+  }
+
+  /**
+   * Reads the state and the alarms, and caches them. PostgreSQL's adapter joins the reads into one statement. In
+   * other stores a direct write may fall between them, but no step can, since the caller has the key's turn.
+   */
+  async #read(owned: OwnedKey): Promise<StoredKey> {
+    const { clock, log, hasNamedAlarms } = this.options;
+    const { key, token, signal } = owned;
+    const checkedAt = clock.now();
+    const read = (row: string) => log.reader.get(row, { limit: NEWEST_VERSION, signal });
+    try {
+      const [[state], [alarm], named] = await Promise.all([
+        read(key),
+        read(ALARM_ROWS + key),
+        hasNamedAlarms(key) ? read(NAMED_ALARM_ROWS + key) : undefined,
+      ]);
+      const stored = {
+        state: rowOf(state, String),
+        alarm: rowOf(alarm, parseAlarm),
+        named: named && rowOf(named[0], parseNamedAlarms),
+        token,
+        checkedAt,
+      };
+      this.#cache.set(key, stored);
+      return stored;
+    } catch (error) {
+      this.forget(key);
+      throw readError(owned, error);
+    }
+  }
+
+  async #transact(
+    owned: OwnedKey,
+    stored: StoredKey,
+    change: KeyChange,
+    checked: CheckedRows,
+  ): Promise<PutResult> {
+    const { key } = owned;
+    const transaction = transactionOf(key, change, this.conditionsOf(key, stored, checked));
+    try {
+      return await this.options.log.writer.transact(
+        transaction,
+        { fence: this.fenceOf(owned) },
+        change.queuedCall,
+      );
+    } catch (error) {
+      // The conflict may only mean that the leader has erased an old tombstone whose version the commit required. The
+      // row is still absent, as the step saw it, so the commit is retried without running the step again.
+      if (!HedgerowError.is(error, "conflict") || error.current !== "") throw error;
+      const alarms = error.key === NAMED_ALARM_ROWS + key ? "named" : "alarm";
+      const name = error.key === key ? "state" : alarms;
+      const { value, version } = stored[name] ?? NO_ROW;
+      if (value !== null || version === "") throw error;
+      return await this.#transact(owned, { ...stored, [name]: NO_ROW }, change, checked);
+    }
+  }
+
+  /** Returns the error for the step's caller. */
+  #onCommitFailed(owned: OwnedKey, error: HedgerowError): HedgerowError {
+    if (error.code === "fenced" || error.code === "stopped") return keyMovedError(owned.key);
+    const step = `the step of ${JSON.stringify(owned.key)}`;
+    if (!isOutcomeUnknown(error) && error.code !== "internal")
+      return notStoredError(`${step} has stored nothing`, error);
+    // The commit may still arrive, even after a later step has replied from the old state. Taking the shard again
+    // with a new token fences it off.
+    if (this.options.protections) this.options.replaceToken(owned);
+    const message = `${step} may have been stored (${error.message}): check the key's state`;
+    return new HedgerowError("outcome_unknown", message, { cause: error });
+  }
+}
+
+type Conditions = NonNullable<Transaction["if"]>;
+
+export function transactionOf(
+  key: string,
+  { state, alarm, named, call }: KeyChange,
+  conditions: Conditions,
+): Transaction {
+  const put: { key: string; value: string }[] = [];
+  const deleted: string[] = [];
+  if (state === null) deleted.push(key);
+  else if (state !== undefined) put.push({ key, value: state });
+  if (alarm === null) deleted.push(ALARM_ROWS + key);
+  else if (alarm !== undefined) put.push({ key: ALARM_ROWS + key, value: JSON.stringify(alarm) });
+  if (named === null) deleted.push(NAMED_ALARM_ROWS + key);
+  else if (named !== undefined)
+    put.push({ key: NAMED_ALARM_ROWS + key, value: formatNamedAlarms(named) });
+  if (call !== undefined) put.push(call);
+  return { if: conditions, put, delete: deleted };
+}
+
+/** The rows with these newest versions of the state, the alarm and the named alarms. */
+export function keyRowsOf([state, alarm, named]: readonly (LogEntry | undefined)[]): KeyRows {
+  return {
+    state: rowOf(state, String),
+    alarm: rowOf(alarm, parseAlarm),
+    named: rowOf(named, parseNamedAlarms),
+  };
+}
+
+function rowOf<Value>(entry: LogEntry | undefined, parse: (text: string) => Value): Row<Value> {
+  if (entry === undefined) return NO_ROW;
+  const { deleted, value, version, timestamp } = entry;
+  return { value: deleted === true ? null : parse(value), version, timestamp };
+}
+
+function rowAfter<Value>(
+  row: Row<Value>,
+  value: Value | null | undefined,
+  { version, timestamp }: PutResult,
+): Row<Value> {
+  return value === undefined ? row : { value, version, timestamp };
+}
+
+function isSameRow<Value>(one: Row<Value>, other: Row<Value>): boolean {
+  return one.version === other.version || (one.value === null && other.value === null);
+}
+
+function charactersOf({ state, alarm, named }: StoredKey): number {
+  const characters = (state.value?.length ?? 0) + (alarm.value?.error?.length ?? 0);
+  if (!named?.value) return characters;
+  return named.value
+    .values()
+    .reduce((sum, { error = "" }) => sum + NAMED_ALARM_CHARACTERS + error.length, characters);
+}
+
+function readError({ key, heldForMs }: OwnedKey, thrown: unknown): HedgerowError {
+  if (heldForMs === 0) return keyMovedError(key);
+  return notStoredError(`cannot read ${JSON.stringify(key)}`, HedgerowError.from(thrown));
+}
+
+/** The error of a read or a refused commit. Its code says that nothing was done, and whether another attempt may help. */
+function notStoredError(problem: string, cause: HedgerowError): HedgerowError {
+  const isTransient = isOutcomeUnknown(cause) || ["expired", "not_leader"].includes(cause.code);
+  const code = isTransient ? "unavailable" : cause.code;
+  return new HedgerowError(code, `${problem}: ${cause.message}`, { cause });
+}

@@ -1,0 +1,218 @@
+import type { StepRequest } from "../../api/step-runner.ts";
+import { HedgerowError } from "../../errors.ts";
+import { RunStepEnd, WorkerService } from "../../gen/hedgerow/v1/workers_pb.ts";
+import type { ShardClaim } from "../../owners/shard-claim.ts";
+import type { KeyShards } from "../../owners/shard-placement.ts";
+import { isUnknownMethod } from "../../rpc/errors.ts";
+import { MAX_TIMEOUT_MS } from "../../rpc/limits.ts";
+import type { Peers } from "../../rpc/port.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { StepCall, StepResult } from "./step-call.ts";
+import type { StepLeaseServer } from "./step-leases.ts";
+import type { ReachedNode, WorkerDirectory } from "./worker-directory.ts";
+import type { WorkerHome } from "./worker-home.ts";
+import type { WorkerTiming } from "./worker-timing.ts";
+
+const { runStep, cancelStep } = WorkerService.method;
+
+/** Milliseconds until an unconfirmed cancellation is sent again. The pause doubles up to `CANCEL_PAUSE_SHARE` of a lease. */
+const CANCEL_AGAIN_MS = 100;
+const CANCEL_PAUSE_SHARE = 0.25;
+/** Milliseconds before each request for the confirmation of a signal. */
+const CONFIRM_AFTER_MS = 250;
+/** Maximum leases between two requests for a canceled step whose handler still runs. Thousands may ignore their signals. */
+const HUNG_PAUSE_LEASES = 4;
+/** Share of the lease after which a canceled step is given up, if its home says all that time that it does not have it. */
+const UNKNOWN_SHARE = 0.5;
+
+interface HomeCallsOptions {
+  readonly clock: Clock;
+  readonly peers: Peers;
+  readonly self: string;
+  readonly leaseMs: number;
+  readonly directory: WorkerDirectory;
+  readonly home: WorkerHome;
+  readonly timing: WorkerTiming;
+  readonly stepLeases: Pick<StepLeaseServer, "begin" | "end">;
+  readonly keyShards: KeyShards;
+}
+
+/** The parts of a step that must learn of a wait for a lost worker. */
+type WaitingStep = Pick<StepRequest, "attempt" | "setLostWorkerCheck">;
+
+/** A step that a worker may have, at any home. */
+interface OpenStep {
+  readonly home: string;
+  readonly call: StepCall;
+  /** Called when the step has ended, or has had its signal. */
+  onOver: (() => void) | null;
+}
+
+/** A step at another node. */
+interface SentStep {
+  readonly home: string;
+  readonly run: string;
+  readonly node: ReachedNode;
+  /** Aborts the call that awaits the result. */
+  readonly call: AbortController;
+  readonly waiting: WaitingStep;
+  phase: "running" | "canceled" | "ended";
+  /** Infinity while this node renews the step's lease. */
+  leaseEndsAt: number;
+}
+
+/** An owner's calls to the homes of workers. */
+export class HomeCalls {
+  readonly #open = new Set<OpenStep>();
+
+  constructor(private readonly options: HomeCallsOptions) {}
+
+  /**
+   * Runs a step at a home. Resolves only when the handler has ended or has had its signal, so the key's turn lasts that
+   * long. Returns null if the home has certainly not got the step.
+   */
+  async run(
+    home: string,
+    call: StepCall,
+    signal: AbortSignal,
+    waiting: WaitingStep,
+  ): Promise<StepResult | null> {
+    const step: OpenStep = { home, call, onOver: null };
+    this.#open.add(step);
+    try {
+      const result =
+        home === this.options.self
+          ? await this.options.home.run(call, signal)
+          : await this.#runRemote(home, call, signal, waiting);
+      if (result?.mayRunMs) await this.awaitGrantEnd(result.mayRunMs, waiting);
+      return result;
+    } finally {
+      this.#open.delete(step);
+      step.onOver?.();
+    }
+  }
+
+  /** Keeps the shard of each ended claim from its next owner, until all its steps have ended or have had their signals. */
+  keepUntilSignaled(claims: readonly ShardClaim[]): void {
+    const { keyShards } = this.options;
+    const byShard = Map.groupBy(this.#open, ({ call }) => keyShards.shardOf(call.key));
+    for (const claim of claims) {
+      const steps = byShard.get(claim.shard);
+      if (steps === undefined) continue;
+      const grant = claim.grant();
+      void Promise.all(steps.map((step) => this.#awaitSignal(step))).then(() =>
+        grant[Symbol.dispose](),
+      );
+    }
+  }
+
+  /** Resolves at the end of a canceled step, at its worker's confirmation, or at the end of its lease. */
+  async #awaitSignal(step: OpenStep): Promise<void> {
+    const { clock, peers, self, home, timing } = this.options;
+    const { run } = step.call;
+    using wait = new Operation(clock, "signal", {}, timing.stepLeaseOverMs);
+    const { signal } = wait;
+    step.onOver = () => wait.abandon();
+    this.#open.delete(step);
+    const options = { timeoutMs: timing.stepLeaseOverMs, signal };
+    // Most handlers end at their signals, and need no confirmation.
+    while (
+      await sleep(clock, CONFIRM_AFTER_MS, signal).then(
+        () => true,
+        () => false,
+      )
+    ) {
+      const confirmation =
+        step.home === self
+          ? home.confirmSignal(run, signal)
+          : peers.unary(step.home, cancelStep, { run, awaitsSignal: true }, options).then(
+              ({ isKnown }) => isKnown,
+              () => false,
+            );
+      if (await confirmation) return;
+    }
+  }
+
+  /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
+  awaitGrantEnd(mayRunMs: number, { attempt, setLostWorkerCheck }: WaitingStep): Promise<void> {
+    const { clock } = this.options;
+    const endsAt = clock.now() + mayRunMs;
+    attempt?.restartTimeout(mayRunMs);
+    setLostWorkerCheck?.(() => clock.now() <= endsAt);
+    return sleep(clock, mayRunMs);
+  }
+
+  /**
+   * Cancels a step, and asks for it until its end. Aborting the call itself would lose the step's result. But a silent
+   * connection may have lost the request or the response, and the key must not wait for those.
+   */
+  async cancel(step: SentStep): Promise<void> {
+    const { peers, clock, leaseMs, stepLeases } = this.options;
+    const { home, run, node, call, waiting } = step;
+    const maxPauseMs = CANCEL_PAUSE_SHARE * leaseMs;
+    if (step.phase !== "running") return;
+    step.phase = "canceled";
+    step.leaseEndsAt = stepLeases.end(run, home);
+    let unknownSince = Infinity;
+    let isConfirmed = false;
+    waiting.setLostWorkerCheck?.(() => !isConfirmed && step.phase === "canceled");
+    // A home that is out of reach cancels the steps by itself.
+    for (let pauseMs = CANCEL_AGAIN_MS; step.phase === "canceled" && !node.lost.aborted;) {
+      const response = await peers
+        .unary(home, cancelStep, { run }, { timeoutMs: maxPauseMs })
+        .catch(() => null);
+      isConfirmed ||= response?.isKnown === true;
+      if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, Math.max(pauseMs, maxPauseMs)];
+      else if (response !== null) {
+        unknownSince = Math.min(unknownSince, clock.now());
+        if (clock.now() - unknownSince >= UNKNOWN_SHARE * leaseMs) return call.abort();
+      }
+      await sleep(clock, pauseMs);
+      pauseMs = Math.min(2 * pauseMs, response?.isKnown ? HUNG_PAUSE_LEASES * leaseMs : maxPauseMs);
+    }
+  }
+
+  async #runRemote(
+    home: string,
+    request: StepCall,
+    signal: AbortSignal,
+    waiting: WaitingStep,
+  ): Promise<StepResult | null> {
+    const { peers, clock, directory, stepLeases } = this.options;
+    const node = directory.reached(home);
+    if (node === undefined) return null;
+    const call = new AbortController();
+    const { run } = request;
+    const step: SentStep = {
+      home,
+      run,
+      node,
+      call,
+      waiting,
+      phase: "running",
+      leaseEndsAt: Infinity,
+    };
+    stepLeases.begin(run, home);
+    const unfollowSignal = onAbort(signal, () => void this.cancel(step));
+    const unfollowNode = onAbort(node.lost, () => call.abort());
+    try {
+      const options = { timeoutMs: MAX_TIMEOUT_MS, signal: call.signal };
+      return await peers.unary(home, runStep, request, options);
+    } catch (error) {
+      const isRefusal = HedgerowError.is(error, "unavailable", "overloaded", "wrong_cluster");
+      if (isRefusal || isUnknownMethod(error)) return null;
+      if (HedgerowError.is(error, "too_large")) throw error;
+      // The handler may run on until its lease is over. A delayed request may even start it.
+      void this.cancel(step);
+      await this.awaitGrantEnd(Math.max(0, step.leaseEndsAt - clock.now()), waiting);
+      return { end: RunStepEnd.INTERRUPTED };
+    } finally {
+      step.phase = "ended";
+      stepLeases.end(run, home);
+      unfollowSignal();
+      unfollowNode();
+    }
+  }
+}

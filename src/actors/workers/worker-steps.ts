@@ -1,0 +1,207 @@
+import type { MessageContext } from "../../api/messages.ts";
+import type { OwnedKey } from "../../api/owners.ts";
+import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import { MAX_WAIT_SHARE } from "../../attach/process-waiters.ts";
+import { stepInputOf } from "../../attach/step-relay.ts";
+import { HedgerowError } from "../../errors.ts";
+import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
+import { RelayError } from "../../messaging/relay-error.ts";
+import { currentTraceHeaders } from "../../observe/trace-context.ts";
+import { currentCallersField } from "../../owners/callers.ts";
+import { newerStateError, versionOfState } from "../../portable/state-version.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { HomeCalls } from "./home-calls.ts";
+import { noWorkerError } from "./missing-workers.ts";
+import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
+import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
+import type { SlowStart } from "./slow-start.ts";
+import { NO_FENCE, type StepCall } from "./step-call.ts";
+import type { StepLeaseServer } from "./step-leases.ts";
+import { stepOutcomeOf } from "./step-outcome.ts";
+import type { WorkerDirectory } from "./worker-directory.ts";
+import type { WorkerGroup } from "./worker-group.ts";
+import { DECIDING_WAIT_MS } from "./worker-pool.ts";
+
+/** Milliseconds for which an attempt waits for a worker. It then stays due, and does not count. */
+const ATTEMPT_WAIT_MS = 5_000;
+/** Milliseconds for which an attempt waits at one home for a slot. The owner then tries the other homes again. */
+const SLOT_WAIT_MS = 1_000;
+/** Milliseconds until a step is offered again to the workers that have skipped it. */
+const SKIPPED_PAUSE_MS = 25;
+const NO_MESSAGE = new Uint8Array();
+
+interface WorkerStepsOptions {
+  readonly runtime: Runtime;
+  readonly self: string;
+  readonly directory: WorkerDirectory;
+  readonly homes: HomeCalls;
+  readonly stepLeases: Pick<StepLeaseServer, "newRun">;
+  readonly limits: OwnerLimits;
+  readonly slowStart: SlowStart;
+}
+
+type StepContext = OwnedKey & MessageContext;
+
+/** One step on its way to a worker. */
+interface PendingStep {
+  readonly request: StepRequest;
+  readonly context: StepContext;
+  readonly beganAt: number;
+  /** The workers and groups that have not taken the step since the last pause; null before the first. */
+  tried: Set<WorkerGroup | number> | null;
+  /** The first choice among the workers that had no free slot. */
+  busy: ChosenWorker | null;
+}
+
+/** The `StepRunner` of a node with `--workers`. It chooses a worker for each step of this node's keys. */
+export class WorkerSteps implements StepRunner {
+  readonly isolatesAttempts = true;
+  readonly maxConcurrentSteps = MAX_OWNER_STEPS;
+
+  constructor(private readonly options: WorkerStepsOptions) {}
+
+  get prefixes(): readonly string[] {
+    return this.options.directory.prefixes;
+  }
+
+  processCount(prefix: string): number {
+    return this.options.directory.workersOf(prefix).count;
+  }
+
+  awaitsProcess(prefix: string): boolean {
+    return this.processCount(prefix) === 0;
+  }
+
+  versionOf(prefix: string): number | null {
+    return this.options.directory.workersOf(prefix).version;
+  }
+
+  alarmTimeoutMs(prefix: string): number | null {
+    return this.options.directory.workersOf(prefix).alarmTimeoutMs;
+  }
+
+  namedAlarms(prefix: string): AlarmPolicies | undefined {
+    return this.options.directory.workersOf(prefix).namedAlarms;
+  }
+
+  maxConcurrentAlarms(prefix: string): number {
+    const { limits, directory, slowStart } = this.options;
+    const part = limits.partOf(directory.workersOf(prefix).maxAttempts) ?? Infinity;
+    return Math.min(part, slowStart.limitOf(prefix));
+  }
+
+  maxThreads(prefix: string): number | undefined {
+    return this.options.limits.partOf(this.options.directory.workersOf(prefix).maxThreads);
+  }
+
+  async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+    const beganAt = this.options.runtime.clock.now();
+    const step: PendingStep = { request, context, beganAt, tried: null, busy: null };
+    try {
+      for (;;) {
+        const outcome = await this.#offer(step);
+        if (outcome !== null) return outcome;
+      }
+    } catch (error) {
+      throw new RelayError(HedgerowError.from(error));
+    }
+  }
+
+  /** Offers the step to the next worker, or waits for one. Returns null if no handler was called. */
+  async #offer(step: PendingStep): Promise<StepOutcome | null> {
+    const { directory, homes } = this.options;
+    const { request, context } = step;
+    const { key, signal } = context;
+    signal.throwIfAborted();
+    const waitMs = step.tried === null ? Infinity : this.#remainingWaitMs(step);
+    const groups = directory.workersOf(request.prefix).fitting(request);
+    const untried = chooseWorker(key, groups, step.tried);
+    const worker = untried ?? step.busy;
+    if (worker === null) return await this.#awaitWorkers(step);
+    const { handlers, home } = worker.group;
+    // The step was loaded before this worker came, and so without the key's named alarms.
+    if (request.namedAlarmTimes === undefined && handlers.namedAlarms(request.prefix) !== undefined)
+      throw new HedgerowError("moved", "sendToOwner: another worker has got the key: try again");
+
+    const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
+    const call = this.#callOf(step, worker.id, slotWaitMs);
+    const result = await homes.run(home, call, signal, request);
+    const isBusy = result?.end === RunStepEnd.BUSY;
+    if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
+      return stepOutcomeOf(result, request, context, handlers);
+    step.tried ??= new Set();
+    if (untried === null) {
+      step.tried.clear();
+      step.busy = null;
+    } else {
+      step.tried.add(result === null || isBusy ? worker.group : worker.id);
+      if (isBusy) step.busy ??= worker;
+    }
+    return null;
+  }
+
+  /** Restarts the timeout of an attempt, which pays only for its own handler. */
+  #callOf(step: PendingStep, worker: number, waitMs: number): StepCall {
+    const { runtime, self, stepLeases } = this.options;
+    const { request, context } = step;
+    const { attempt } = request;
+    const waitedMs = step.tried === null ? 0 : runtime.clock.now() - step.beganAt;
+    const allowedMs = waitMs + (attempt?.isDeciding ? DECIDING_WAIT_MS : 0);
+    if (waitedMs + allowedMs > 0) attempt?.restartTimeout(allowedMs);
+    const timeMs = request.timeMs && request.timeMs + Math.floor(waitedMs);
+    const { traceparent = "", tracestate = "" } = currentTraceHeaders() ?? {};
+    return {
+      owner: self,
+      run: stepLeases.newRun(),
+      worker,
+      key: context.key,
+      data: request.data ?? NO_MESSAGE,
+      id: context.id,
+      attempt: context.attempt,
+      from: context.from,
+      callers: currentCallersField(),
+      traceparent,
+      tracestate,
+      ownerToken: NO_FENCE,
+      step: stepInputOf(waitedMs > 0 ? { ...request, timeMs } : request),
+      timeoutMs: context.timeoutMs - (attempt === undefined ? waitedMs : 0),
+      asAttempt: attempt && {
+        waitMs,
+        waitedMs,
+        isDeciding: attempt.isDeciding,
+        waitingAlarms: attempt.waitingAlarmDepth(),
+      },
+    };
+  }
+
+  /** Waits until a list changes. Throws `no_handler` if the state is newer than all workers. */
+  async #awaitWorkers(step: PendingStep): Promise<null> {
+    const { directory } = this.options;
+    const { request, context } = step;
+    const { version } = directory.workersOf(request.prefix);
+    const stored = versionOfState(request.state);
+    if (version !== null && version < stored) throw newerStateError(context.key, stored, version);
+    const waitMs = Math.min(
+      step.tried?.size ? SKIPPED_PAUSE_MS : Infinity,
+      this.#remainingWaitMs(step),
+    );
+    request.attempt?.restartTimeout(waitMs);
+    step.tried = new Set();
+    await directory.changed.wait(waitMs, context.signal);
+    return null;
+  }
+
+  /** Milliseconds for which the step may still wait for a worker. Throws when they are over. */
+  #remainingWaitMs({ request: { prefix, attempt }, context, beganAt }: PendingStep): number {
+    const { runtime, directory } = this.options;
+    const waitedMs = runtime.clock.now() - beganAt;
+    const maxMs = attempt === undefined ? MAX_WAIT_SHARE * context.timeoutMs : ATTEMPT_WAIT_MS;
+    if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
+    const name = JSON.stringify(prefix);
+    if (attempt !== undefined && directory.workersOf(prefix).count > 0) {
+      const problem = `no worker of ${name} has had a free slot`;
+      throw new HedgerowError("overloaded", `${problem}: run more workers, or end their handlers`);
+    }
+    throw noWorkerError(prefix, context.timeoutMs - waitedMs);
+  }
+}

@@ -8,7 +8,7 @@ import type { Logger } from "../observe/logger.ts";
 import type { Owners } from "../owners/owners.ts";
 import type { Sharding } from "../owners/sharding.ts";
 import type { StreamLimits } from "../peers/link/limits.ts";
-import type { Semaphores } from "../semaphore/semaphores.ts";
+import type { Semaphores } from "../claims/permits/semaphores.ts";
 
 /** The parts of a node that serve its attached processes. `Core` has them. */
 export interface AttachNode {

@@ -1,5 +1,5 @@
 import type { Clock } from "../runtime/runtime.ts";
-import { permitTiming } from "../semaphore/timing.ts";
+import { permitTiming } from "../claims/permits/timing.ts";
 
 /** Milliseconds for the leader to read a semaphore, and to revoke an expired permit. */
 const REVOKE_MS = 1_000;

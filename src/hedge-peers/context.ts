@@ -1,5 +1,5 @@
 import type { GoNodesHost } from "../node/go-nodes.ts";
-import type { PermitTiming } from "../semaphore/timing.ts";
+import type { PermitTiming } from "../claims/permits/timing.ts";
 import type { LockStore, SemaphoreStore } from "../store/ports.ts";
 import type { HedgeClient } from "./hedge-client.ts";
 

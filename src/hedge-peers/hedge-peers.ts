@@ -3,7 +3,7 @@ import type { GoNodesHost, GoNodes, GoNodesOptions } from "../node/go-nodes.ts";
 import type { PeerListener } from "../peers/listener.ts";
 import type { HostPort } from "../router/application.ts";
 import type { PeerRoute, Peers } from "../rpc/port.ts";
-import { permitTiming } from "../semaphore/timing.ts";
+import { permitTiming } from "../claims/permits/timing.ts";
 import type { Store } from "../store/ports.ts";
 import type { HedgeContext } from "./context.ts";
 import { GoCalls } from "./go-calls.ts";

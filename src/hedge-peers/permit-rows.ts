@@ -1,5 +1,5 @@
-import { LEASE_PREFIX } from "../semaphore/lease-grants.ts";
-import type { PermitRef } from "../semaphore/leader/permit-queue.ts";
+import { LEASE_PREFIX } from "../claims/permits/lease-grants.ts";
+import type { PermitRef } from "../claims/permits/leader/permit-queue.ts";
 import { isName } from "../limits.ts";
 import type { Permit, PermitChange, SemaphoreRows, SemaphoreStore } from "../store/ports.ts";
 import type { CallOptions } from "../runtime/runtime.ts";

@@ -13,9 +13,9 @@ import { type PeerRoute, type ServedCall, serve } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import type { PermitClaim } from "../semaphore/held-permit.ts";
-import { holdKey } from "../semaphore/lease-grants.ts";
-import { isSuperseded } from "../semaphore/leader/state.ts";
+import type { PermitClaim } from "../claims/permits/held-permit.ts";
+import { holdKey } from "../claims/permits/lease-grants.ts";
+import { isSuperseded } from "../claims/permits/leader/state.ts";
 import type { Fence, Permit, PermitChange, SemaphoreRows, SemaphoreStore } from "../store/ports.ts";
 import type { HedgeContext } from "./context.ts";
 

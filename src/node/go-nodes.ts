@@ -4,7 +4,7 @@ import type { MemberRecord } from "../members/member.ts";
 import type { PeerListener } from "../peers/listener.ts";
 import type { HostPort } from "../router/application.ts";
 import type { PeerRoute, Peers } from "../rpc/port.ts";
-import type { Semaphores } from "../semaphore/semaphores.ts";
+import type { Semaphores } from "../claims/permits/semaphores.ts";
 import type { Store } from "../store/ports.ts";
 
 /**

@@ -3,7 +3,7 @@ import { settleWithin } from "../concurrency/settle-within.ts";
 import { HedgerowError } from "../errors.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
-import { checkAcquisitionId } from "../lock/unconfirmed-grants.ts";
+import { checkAcquisitionId } from "../claims/locks/unconfirmed-grants.ts";
 import { LINGER_MS, type RunResult, timedOutResult } from "../portable/call-job.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";

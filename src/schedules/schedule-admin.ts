@@ -1,7 +1,7 @@
 import { checkScheduleName, SCHEDULE_PREFIX } from "../api/checks/schedules.ts";
 import { HedgerowError } from "../errors.ts";
 import { nameOfRow } from "../lease/row-name.ts";
-import type { HeldLock } from "../lock/held-lock.ts";
+import type { HeldLock } from "../claims/locks/held-lock.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { printedCommand } from "../runtime/printed-command.ts";

@@ -1,5 +1,5 @@
 import type { ClaimInfo, HolderInfo } from "../../api/claim-admin.ts";
-import { claimsInfo } from "../../claim-admin/claim-info.ts";
+import { claimsInfo } from "../../claims/admin/claim-info.ts";
 import { rfc3339 } from "../../rpc/timestamp.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";

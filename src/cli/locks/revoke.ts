@@ -1,6 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
-import { revocationOf } from "../../claim-admin/claim-info.ts";
-import type { Revoked } from "../../claim-admin/cluster-claims.ts";
+import { revocationOf } from "../../claims/admin/claim-info.ts";
+import type { Revoked } from "../../claims/admin/cluster-claims.ts";
 import { oneLine } from "../../observe/format.ts";
 import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";

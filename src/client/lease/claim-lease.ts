@@ -45,7 +45,7 @@ export interface LeaseGrant {
 
 /**
  * The lease of one claim, by the client's clock. Each duration from a node counts from when the request was sent. So a
- * delay of the response cannot make the claim seem too long (src/lock/DESIGN.md).
+ * delay of the response cannot make the claim seem too long (src/claims/locks/DESIGN.md).
  */
 export class ClaimLease {
   /** Resolves with true when the work may begin, or with false if the lease ends first. */

@@ -7,10 +7,10 @@ import {
   HedgerowService,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkWaitId, type WaitIds } from "../../lease/wait-ids.ts";
-import type { LockLease, LockLeaseRequest } from "../../lock/lock-leases.ts";
+import type { LockLease, LockLeaseRequest } from "../../claims/locks/lock-leases.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
-import type { LeaseRequest } from "../../semaphore/permit-leases.ts";
+import type { LeaseRequest } from "../../claims/permits/permit-leases.ts";
 
 const { acquireLock, releaseLock, acquireSemaphore, releaseSemaphore, cancelWait } =
   HedgerowService.method;

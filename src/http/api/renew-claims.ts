@@ -6,7 +6,7 @@ import { HedgerowService, type RenewClaimsRequest } from "../../gen/hedgerow/v1/
 import type { ClientParts } from "../../node/core.ts";
 import type { RENEW_CLAIMS } from "../../rpc/client-services.ts";
 import { publicError } from "../../rpc/errors.ts";
-import { MAX_CLAIMS } from "../../semaphore/leader/semaphore-server.ts";
+import { MAX_CLAIMS } from "../../claims/permits/leader/semaphore-server.ts";
 import { requestRefusal } from "../access/scoped-methods.ts";
 import type { CarriedMethod } from "../batch/call-batch.ts";
 

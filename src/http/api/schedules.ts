@@ -5,7 +5,7 @@ import {
   durationMs,
   timestampFromDate,
 } from "@bufbuild/protobuf/wkt";
-import type { ClientWaits } from "../../claim-admin/client-waits.ts";
+import type { ClientWaits } from "../../claims/admin/client-waits.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import {
   type AcquireRunRequest,

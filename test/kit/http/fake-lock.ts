@@ -1,5 +1,5 @@
-import type { LockLease, LockLeases } from "../../../src/lock/lock-leases.ts";
-import type { Locks } from "../../../src/lock/locks.ts";
+import type { LockLease, LockLeases } from "../../../src/claims/locks/lock-leases.ts";
+import type { Locks } from "../../../src/claims/locks/locks.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { fakeNode } from "./fake-node.ts";

@@ -10,7 +10,7 @@ import type { ClientParts } from "../../../src/node/core.ts";
 import { SpillCalls } from "../../../src/node/spill-calls.ts";
 import { Spill } from "../../../src/spill/spill.ts";
 import { InboxAdmin } from "../../../src/actors/inbox/admin/inbox-admin.ts";
-import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import { ClientWaits } from "../../../src/claims/admin/client-waits.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";

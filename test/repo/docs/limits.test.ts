@@ -25,7 +25,7 @@ import { isShardCount } from "../../../src/owners/sharding.ts";
 import { MAX_BUFFERED_BYTES } from "../../../src/router/buffer-budget.ts";
 import { MAX_HEAD_BYTES } from "../../../src/router/rules.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
-import { permitTiming } from "../../../src/semaphore/timing.ts";
+import { permitTiming } from "../../../src/claims/permits/timing.ts";
 import { DEFAULT_EXPIRY_MS, MIN_EXPIRY_MS } from "../../../src/spill/limits.ts";
 import { RESERVED_PREFIXES } from "../../../src/store/reserved-names.ts";
 import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscription.ts";

@@ -6,8 +6,8 @@ const EXPORTED_TYPE = /^export (?:abstract )?(?:class|interface|type|enum) (\w+)
 /** Names that several files may export, with those files. */
 const SHARED_NAMES: Readonly<Record<string, readonly string[]>> = {
   // A public interface and the class that implements it.
-  HeldLock: ["src/api/locks.ts", "src/lock/held-lock.ts"],
-  HeldPermit: ["src/api/locks.ts", "src/semaphore/held-permit.ts"],
+  HeldLock: ["src/api/locks.ts", "src/claims/locks/held-lock.ts"],
+  HeldPermit: ["src/api/locks.ts", "src/claims/permits/held-permit.ts"],
   MemberSharder: ["src/api/members.ts", "src/node/member-sharder.ts"],
   // The same role in the adapters of different databases.
   Connection: [

@@ -1,10 +1,10 @@
 /** Each function breaks a rule in all nodes, until its result is disposed. */
 import { spyOn } from "bun:test";
 import { SCHEDULE_PREFIX } from "../../../src/api/checks/schedules.ts";
-import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import { ClientWaits } from "../../../src/claims/admin/client-waits.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Log } from "../../../src/keys/log.ts";
-import { LockLeases } from "../../../src/lock/lock-leases.ts";
+import { LockLeases } from "../../../src/claims/locks/lock-leases.ts";
 import { ClientRuns } from "../../../src/schedules/client-runs.ts";
 import { withdrawRun } from "../../../src/schedules/end-run.ts";
 import { ScheduleRows } from "../../../src/schedules/schedule-rows.ts";
@@ -13,8 +13,8 @@ import {
   ScheduleWorker,
   type StartedRun,
 } from "../../../src/schedules/schedule-worker.ts";
-import { SemaphoreState } from "../../../src/semaphore/leader/state.ts";
-import { PermitLeases } from "../../../src/semaphore/permit-leases.ts";
+import { SemaphoreState } from "../../../src/claims/permits/leader/state.ts";
+import { PermitLeases } from "../../../src/claims/permits/permit-leases.ts";
 
 const RENEWED_RUN = { heldForMs: 7_000, isTimedOut: false };
 

@@ -12,8 +12,8 @@ import { readPurgeTombstones, withoutPurged } from "../../../src/keys/read/hidde
 import { SCHEDULE_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import { NamePoller } from "../../../src/keys/watch/name-poller.ts";
 import { MAX_BATCH_ENTRIES } from "../../../src/limits.ts";
-import { LockQueueClient } from "../../../src/lock/lock-queue-client.ts";
-import { MAX_LOCKS } from "../../../src/lock/lock-queue-server.ts";
+import { LockQueueClient } from "../../../src/claims/locks/lock-queue-client.ts";
+import { MAX_LOCKS } from "../../../src/claims/locks/lock-queue-server.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { ScheduleRows } from "../../../src/schedules/schedule-rows.ts";
 import { KeySteps } from "../../../src/actors/steps/key-steps.ts";

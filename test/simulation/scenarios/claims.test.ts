@@ -1,5 +1,5 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { REFRESH_MS } from "../../../src/lock/lock-queue-server.ts";
+import { REFRESH_MS } from "../../../src/claims/locks/lock-queue-server.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LOCK_LEASE_MS, LockStory } from "./lock-kit.ts";

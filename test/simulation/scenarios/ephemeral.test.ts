@@ -2,8 +2,8 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
-import type { HeldLock } from "../../../src/lock/held-lock.ts";
-import { revokeLock } from "../../../src/lock/revoke-lock.ts";
+import type { HeldLock } from "../../../src/claims/locks/held-lock.ts";
+import { revokeLock } from "../../../src/claims/locks/revoke-lock.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";

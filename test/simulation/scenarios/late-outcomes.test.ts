@@ -1,7 +1,7 @@
 // A failover or a node's stop must not change how an attempt counts.
 import { expect, spyOn, test } from "bun:test";
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import type { ClientWaits } from "../../../src/claims/admin/client-waits.ts";
 import { HedgerowService, RunService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { scheduleRoutes } from "../../../src/http/api/schedules.ts";
 import type { RunResult } from "../../../src/portable/call-job.ts";

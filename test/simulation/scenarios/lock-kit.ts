@@ -1,4 +1,4 @@
-import type { HeldLock } from "../../../src/lock/held-lock.ts";
+import type { HeldLock } from "../../../src/claims/locks/held-lock.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import type { SimulatedNode } from "../world/cluster.ts";

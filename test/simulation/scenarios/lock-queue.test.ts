@@ -1,7 +1,7 @@
 // The order in which waiters get a lock.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
-import type { HeldLock } from "../../../src/lock/held-lock.ts";
-import { HANDOVER_MS, REFRESH_MS } from "../../../src/lock/lock-queue-server.ts";
+import type { HeldLock } from "../../../src/claims/locks/held-lock.ts";
+import { HANDOVER_MS, REFRESH_MS } from "../../../src/claims/locks/lock-queue-server.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { EXPIRY_MS, HAND_OVER_MS, lockOf, LockStory } from "./lock-kit.ts";
 

@@ -1,6 +1,6 @@
 // Locks of users.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
-import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
+import { HANDOVER_MS } from "../../../src/claims/locks/lock-queue-server.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { EXPIRY_MS, LOCK_LEASE_MS, lockOf, LockStory, timing } from "./lock-kit.ts";

@@ -1,6 +1,6 @@
 // What a node does for clients with many schedules.
 import { expect, spyOn, test } from "bun:test";
-import type { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
+import type { ClientWaits } from "../../../src/claims/admin/client-waits.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { RunService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { scheduleRoutes } from "../../../src/http/api/schedules.ts";

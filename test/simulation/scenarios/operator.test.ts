@@ -5,7 +5,7 @@ import {
   AcquirePermitRequestSchema,
   AcquirePermitResponse_Outcome as Outcome,
 } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
-import { revokeLock } from "../../../src/lock/revoke-lock.ts";
+import { revokeLock } from "../../../src/claims/locks/revoke-lock.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";

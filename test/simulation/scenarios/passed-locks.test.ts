@@ -1,9 +1,9 @@
 // A client releases its lock at the node that knows the next waiter.
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
-import type { HeldLock } from "../../../src/lock/held-lock.ts";
-import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
-import { RELEASE_AFTER_MS } from "../../../src/lock/pass-lock.ts";
-import { revokeLock } from "../../../src/lock/revoke-lock.ts";
+import type { HeldLock } from "../../../src/claims/locks/held-lock.ts";
+import { HANDOVER_MS } from "../../../src/claims/locks/lock-queue-server.ts";
+import { RELEASE_AFTER_MS } from "../../../src/claims/locks/pass-lock.ts";
+import { revokeLock } from "../../../src/claims/locks/revoke-lock.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { HAND_OVER_MS, LOCK_LEASE_MS, LockStory } from "./lock-kit.ts";

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from
 import { create } from "@bufbuild/protobuf";
 import { LockReservationSchema } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { RESERVATION_MS } from "../../../src/lease/wait-ids.ts";
-import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
+import { HANDOVER_MS } from "../../../src/claims/locks/lock-queue-server.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";

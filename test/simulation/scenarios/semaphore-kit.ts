@@ -1,6 +1,6 @@
-import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
-import type { AcquirePermitOptions } from "../../../src/semaphore/semaphores.ts";
-import { permitTiming } from "../../../src/semaphore/timing.ts";
+import type { HeldPermit } from "../../../src/claims/permits/held-permit.ts";
+import type { AcquirePermitOptions } from "../../../src/claims/permits/semaphores.ts";
+import { permitTiming } from "../../../src/claims/permits/timing.ts";
 import type { SemaphoreRows, SemaphoreStore } from "../../../src/store/ports.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story, type Waiter } from "./world.ts";

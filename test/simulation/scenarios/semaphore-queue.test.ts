@@ -1,7 +1,7 @@
 // The order in which waiters get permits, limits, and stops.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
+import type { HeldPermit } from "../../../src/claims/permits/held-permit.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";

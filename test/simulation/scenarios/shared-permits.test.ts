@@ -1,7 +1,7 @@
 // Permits whose rows other programs write and delete.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { sleep } from "../../../src/runtime/operation.ts";
-import { GO_PERMIT_EXPIRY_MS } from "../../../src/semaphore/go-permits.ts";
+import { GO_PERMIT_EXPIRY_MS } from "../../../src/claims/permits/go-permits.ts";
 import type { SemaphoreStore } from "../../../src/store/ports.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import { revokeLock } from "../../../src/lock/revoke-lock.ts";
+import { revokeLock } from "../../../src/claims/locks/revoke-lock.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { type Seen, wrongSums } from "../../kit/histories/table-calls.ts";
 import type { Version } from "../../kit/histories/table-history.ts";

@@ -1,7 +1,7 @@
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
-import { HeldPermit } from "../../../src/semaphore/held-permit.ts";
-import { permitTiming } from "../../../src/semaphore/timing.ts";
+import { HeldPermit } from "../../../src/claims/permits/held-permit.ts";
+import { permitTiming } from "../../../src/claims/permits/timing.ts";
 import type { StoredEntry } from "../../../src/store/ports.ts";
 import { checkLogHistories } from "../../kit/histories/log-model.ts";
 import {

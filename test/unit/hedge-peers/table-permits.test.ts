@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { TablePermits } from "../../../src/hedge-peers/table-permits.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
-import { permitTiming } from "../../../src/semaphore/timing.ts";
+import { permitTiming } from "../../../src/claims/permits/timing.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 test("while the store fails, the expiry of permits warns once in ten seconds, with the reason", async () => {

@@ -3,12 +3,12 @@ import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { createClient } from "../../../src/client/client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import type { LeaseRequest } from "../../../src/semaphore/permit-leases.ts";
+import type { LeaseRequest } from "../../../src/claims/permits/permit-leases.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
 import { appFor, serveApp } from "../../kit/http/serve-node.ts";
-import type { Semaphores } from "../../../src/semaphore/semaphores.ts";
+import type { Semaphores } from "../../../src/claims/permits/semaphores.ts";
 import { loneApi, loneParts } from "../../kit/http/lone-api.ts";
 
 test("calls for leased permits reach the node, with their errors", async () => {

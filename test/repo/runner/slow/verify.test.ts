@@ -38,7 +38,7 @@ test("a branch's change has its commits, both paths of a moved file, and new fil
     output: expect.stringMatching(/^nothing differs/),
   });
   await git("switch", "-c", "topic");
-  await git("mv", "src/lock", "src/topics");
+  await git("mv", "src/claims/locks", "src/topics");
   await git("commit", "-m", "move");
   await write("clients/go/new file.go");
   const { exitCode, output } = await verify("--list");
@@ -61,7 +61,7 @@ test("a second run in the same clone is refused", async () => {
   const holding = `import { tryRunLock } from "./scripts/runner/run-lock.ts";
     console.log(await tryRunLock("verify")); await Bun.sleep(120_000);`;
   await startProcess(["-e", holding], folder, {}, [process.execPath]).waitForOutput(/true/);
-  const { exitCode, output } = await verify("src/lock");
+  const { exitCode, output } = await verify("src/claims/locks");
   expect(output).toEndWith("another run of verify uses this clone: wait for it, or stop it\n");
   expect(exitCode).toBe(2);
 });

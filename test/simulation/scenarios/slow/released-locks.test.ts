@@ -1,5 +1,5 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { SWEEP_EVERY_MS } from "../../../../src/lock/released-locks.ts";
+import { SWEEP_EVERY_MS } from "../../../../src/claims/locks/released-locks.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import { LockStory } from "../lock-kit.ts";
 

@@ -2,9 +2,9 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { ClaimKind } from "../../../../src/client/lease/claim-kind.ts";
 import { Election } from "../../../../src/leader/election.ts";
-import { revokeLock } from "../../../../src/lock/revoke-lock.ts";
+import { revokeLock } from "../../../../src/claims/locks/revoke-lock.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
-import * as timing from "../../../../src/semaphore/timing.ts";
+import * as timing from "../../../../src/claims/permits/timing.ts";
 import { type Client, CutStory } from "../../cuts/cut-story.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import { changedStore } from "../../world/changed-store.ts";

@@ -1,6 +1,6 @@
 // The leader's background work on a database that has become slow.
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { SWEEP_EVERY_MS } from "../../../../src/lock/released-locks.ts";
+import { SWEEP_EVERY_MS } from "../../../../src/claims/locks/released-locks.ts";
 import type { NodeConfig } from "../../../../src/node/config.ts";
 import { unknownOutcomeError } from "../../../../src/store/calls.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Hedgerow } from "../../../../src/hedgerow.ts";
-import { permitTiming } from "../../../../src/semaphore/timing.ts";
+import { permitTiming } from "../../../../src/claims/permits/timing.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { mixedCluster } from "../../../kit/hedge/mixed-cluster.ts";
 import { GO_LEASE_MS } from "../../../kit/spanner/go-kit.ts";

@@ -6,7 +6,7 @@ import {
   MAX_SWEPT_ROWS,
   SWEEP_EVERY_MS,
   sweepDrainedSemaphores,
-} from "../../../../src/semaphore/leader/drained-semaphores.ts";
+} from "../../../../src/claims/permits/leader/drained-semaphores.ts";
 import { countedStore } from "../../../../src/store/counted.ts";
 import type { PermitChange, SemaphoreStore } from "../../../../src/store/ports.ts";
 import { ENDED_PER_STATEMENT } from "../../../../src/store/postgres/schema/adopt-rows.ts";

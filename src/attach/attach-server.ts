@@ -11,7 +11,7 @@ import { describeStatePrefixes } from "../keys/state-prefixes/prefix-checks.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { Family } from "../observe/families.ts";
-import { trueKeys } from "../portable/true-keys.ts";
+import { trueKeys } from "../runtime/true-keys.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";

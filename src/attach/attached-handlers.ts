@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { type HandlerSet, HandlerSetSchema } from "../gen/hedgerow/v1/peer_pb.ts";
-import { trueKeys } from "../portable/true-keys.ts";
+import { trueKeys } from "../runtime/true-keys.ts";
 import type { Attachment } from "./attachment.ts";
 
 /**

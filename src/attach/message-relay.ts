@@ -9,7 +9,7 @@ import { SECOND_SERVICE_FIX } from "../messaging/second-service.ts";
 import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
-import { newerStateError, versionOfState } from "../portable/state-version.ts";
+import { newerStateError, versionOfState } from "../portable/actors/state-version.ts";
 import { sleep } from "../runtime/operation.ts";
 import { crashError, noStateHandlerError } from "../owners/step-errors.ts";
 import type { Attachment } from "./attachment.ts";

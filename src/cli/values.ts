@@ -2,8 +2,8 @@ import { parseTtl } from "../api/checks/keys.ts";
 import type { SharderOptions } from "../api/members.ts";
 import { TrustedProxies } from "../http/access/trusted-proxies.ts";
 import { erasing, orNothing, readable, readableUrl } from "../node/options/setting-kinds.ts";
-import { MAX_CONCURRENT_ALARMS } from "../portable/checked-key-state.ts";
-import { MAX_STATE_VERSION } from "../portable/state-version.ts";
+import { MAX_CONCURRENT_ALARMS } from "../portable/actors/checked-key-state.ts";
+import { MAX_STATE_VERSION } from "../portable/actors/state-version.ts";
 
 // Kinds of flag values: the kinds of a node's settings, and kinds that only commands use.
 

@@ -1,7 +1,7 @@
 import type { AttachHandlers } from "../api/attached-node.ts";
 import { refuseWait } from "../api/checks/arguments.ts";
 import { usageError } from "../errors.ts";
-import { checkedPrefixes } from "../portable/checked-prefixes.ts";
+import { checkedPrefixes } from "../portable/actors/checked-prefixes.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import {

@@ -52,7 +52,7 @@ export type {
   KeyContext,
   SendContext,
 } from "../api/handlers.ts";
-export { jsonOf, textOf } from "../portable/message-data.ts";
+export { jsonOf, textOf } from "../portable/messages/message-data.ts";
 export type {
   ActorCalls,
   ActorHandle,
@@ -63,12 +63,12 @@ export type {
 } from "../api/actor-handles.ts";
 export type { ActorParameter } from "../api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors } from "../api/actors.ts";
-export { actor, method } from "../portable/actor.ts";
-export { queueFunctionName } from "../portable/queue-function-name.ts";
-export { queuedCall } from "../portable/queued-call.ts";
-export { Integer } from "../portable/actor-arguments.ts";
+export { actor, method } from "../portable/actors/actor.ts";
+export { queueFunctionName } from "../portable/actors/queue-function-name.ts";
+export { queuedCall } from "../portable/actors/queued-call.ts";
+export { Integer } from "../portable/values/actor-arguments.ts";
 export type { AlarmHandler, KeyState, KeyStates, KeyStep, NamedAlarm } from "../api/key-states.ts";
-export { keyState } from "../portable/key-state.ts";
+export { keyState } from "../portable/actors/key-state.ts";
 export type { LeaderTerm } from "../api/leader.ts";
 export type { MemberInfo, MembersObserver, ObserveOptions, PeerStateName } from "../api/members.ts";
 export type {

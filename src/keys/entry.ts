@@ -1,5 +1,5 @@
 import type { LogEntry } from "../api/keys.ts";
-import { versionOf } from "../portable/version-text.ts";
+import { versionOf } from "../portable/keys/version-text.ts";
 import type { StoredEntry } from "../store/ports.ts";
 import { addressOf, isTombstone, markOf, ttlOf } from "./marks.ts";
 

@@ -3,7 +3,7 @@ import { type Admission, IS_ADMITTED } from "../concurrency/call-gate.ts";
 import { CallLimiter } from "../concurrency/call-limiter.ts";
 import { withStoreCause } from "../leader/call-leader.ts";
 import { fenceRowName, parseToken } from "../lease/row-name.ts";
-import { versionOf } from "../portable/version-text.ts";
+import { versionOf } from "../portable/keys/version-text.ts";
 import { Operation } from "../runtime/operation.ts";
 import { checkUserKey } from "../store/reserved-names.ts";
 import { type Fence, NO_APPEND_ID } from "../store/ports.ts";

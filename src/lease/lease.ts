@@ -1,7 +1,7 @@
 import { errorFields, HedgerowError, messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
-import { BLOCKED_FIX, BlockMeter, blockedText } from "../portable/block-meter.ts";
+import { BLOCKED_FIX, BlockMeter, blockedText } from "../portable/claims/block-meter.ts";
 import { Operation } from "../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";

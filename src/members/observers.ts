@@ -1,4 +1,4 @@
-import { MemberObservers } from "../portable/member-observers.ts";
+import { MemberObservers } from "../portable/members/member-observers.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { type MemberRecord, PeerState } from "./member.ts";
 

@@ -12,7 +12,7 @@ import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
   type StuckObserver,
-} from "../portable/abandoned-handlers.ts";
+} from "../portable/messages/abandoned-handlers.ts";
 import { demoId, DemoMessage } from "./demo-message.ts";
 import { RelayError } from "./relay-error.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";

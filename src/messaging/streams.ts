@@ -16,7 +16,7 @@ import {
   type StreamRoute,
   serveStream,
 } from "../rpc/port.ts";
-import { warnOfLateMessage } from "../portable/late-message.ts";
+import { warnOfLateMessage } from "../portable/messages/late-message.ts";
 import { interruptedError } from "../rpc/refusals.ts";
 import { DEFAULT_STREAM_LIMITS } from "../peers/link/limits.ts";
 import type { Link } from "../peers/link/link.ts";

@@ -7,12 +7,12 @@ import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
   runTask,
-} from "../portable/abandoned-handlers.ts";
+} from "../portable/messages/abandoned-handlers.ts";
 import type { Owners } from "../owners/owners.ts";
 import { WORK_GRACE_MS } from "../owners/shard-claim.ts";
 import { checkOnRead } from "../runtime/abort.ts";
-import { HeldTask, type HeldTaskOptions, untilEnded } from "../portable/held-task.ts";
-import { LockedTasks } from "../portable/locked-tasks.ts";
+import { HeldTask, type HeldTaskOptions, untilEnded } from "../portable/claims/held-task.ts";
+import { LockedTasks } from "../portable/claims/locked-tasks.ts";
 
 interface NodeTasksOptions extends AbandonedHandlersOptions {
   readonly lockName: string;

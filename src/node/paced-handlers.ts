@@ -4,7 +4,7 @@ import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { copiedReply } from "../messaging/handler-runner.ts";
 import { RelayError } from "../messaging/relay-error.ts";
-import { HandlerPacer, hasAlarmWaitedTooLong } from "../portable/handler-pacer.ts";
+import { HandlerPacer, hasAlarmWaitedTooLong } from "../portable/messages/handler-pacer.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { keyMovedError } from "../owners/step-errors.ts";
 

@@ -4,7 +4,7 @@ import type { Tracer } from "../observe/tracer.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
 import { openCredentials } from "../tls/credentials.ts";
 import type { PeerEndpoint } from "../peers/endpoint.ts";
-import type { ProgramWork } from "../portable/program-work.ts";
+import type { ProgramWork } from "../portable/work/program-work.ts";
 import { callBytesFor } from "../rpc/limits.ts";
 import type { Isolation } from "../peers/isolation.ts";
 import { connectPeers } from "../peers/peer-clients.ts";

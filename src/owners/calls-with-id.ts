@@ -1,6 +1,6 @@
 // The sender's side of a call with an id. Its owner's side is actors/steps/call-records.ts.
 import { HedgerowError } from "../errors.ts";
-import { expiringIdError, isRecordedRejection } from "../portable/call-id.ts";
+import { expiringIdError, isRecordedRejection } from "../portable/actors/call-id.ts";
 import { foreignPartsOf } from "../rpc/foreign-parts.ts";
 import type { Operation } from "../runtime/operation.ts";
 

@@ -4,7 +4,7 @@ import { HedgerowError } from "../errors.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
 import { checkAcquisitionId } from "../claims/locks/unconfirmed-grants.ts";
-import { LINGER_MS, type RunResult, timedOutResult } from "../portable/call-job.ts";
+import { LINGER_MS, type RunResult, timedOutResult } from "../portable/jobs/call-job.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";

@@ -1,4 +1,4 @@
-import type { RunResult } from "../portable/call-job.ts";
+import type { RunResult } from "../portable/jobs/call-job.ts";
 import { storedError } from "../runtime/secrets.ts";
 import { type ScheduleState, type StoredRun, withoutGrant } from "./schedule-state.ts";
 

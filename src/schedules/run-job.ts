@@ -1,6 +1,6 @@
 import { HedgerowError } from "../errors.ts";
 import { sleep } from "../runtime/operation.ts";
-import { callJob, type DeclaredJob } from "../portable/call-job.ts";
+import { callJob, type DeclaredJob } from "../portable/jobs/call-job.ts";
 import { endRun } from "./end-run.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
 import { type StartedRun, type ScheduleParts, wallMs } from "./schedule-worker.ts";

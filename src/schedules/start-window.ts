@@ -1,6 +1,6 @@
 import { WaitingList } from "../concurrency/waiting-list.ts";
 import { HedgerowError } from "../errors.ts";
-import { RenewalMeter } from "../portable/renewal-meter.ts";
+import { RenewalMeter } from "../portable/claims/renewal-meter.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";

@@ -6,8 +6,8 @@ import type {
   StepRequest,
 } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import { parseJsonObject, withinStack } from "../portable/faithful-json.ts";
-import { isDeepAlready, isTooDeep, TOO_DEEP } from "../portable/json-depth.ts";
+import { parseJsonObject, withinStack } from "../portable/values/faithful-json.ts";
+import { isDeepAlready, isTooDeep, TOO_DEEP } from "../portable/values/json-depth.ts";
 import { isObject } from "../runtime/value-kinds.ts";
 
 type FieldTypes = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
-import { untilEnded } from "../portable/held-task.ts";
+import { untilEnded } from "../portable/claims/held-task.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../client/node.ts";
-import { type CallId, isRecordedRejection } from "../portable/call-id.ts";
+import { type CallId, isRecordedRejection } from "../portable/actors/call-id.ts";
 import { formatCanonical, parseCanonical } from "../actors/steps/canonical-json.ts";
 import type { OfflineClock } from "./offline-clock.ts";
 

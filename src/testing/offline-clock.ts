@@ -1,4 +1,4 @@
-import { millisecondsOf } from "../portable/step-calls.ts";
+import { millisecondsOf } from "../portable/actors/step-calls.ts";
 
 /** The time of an offline key. It follows the test's clock, which may be fake, until the test sets it. Then it stands still. */
 export class OfflineClock {

@@ -1,7 +1,7 @@
 import type { Bytes, KeyState } from "../client/node.ts";
 import { checkKey } from "../limits.ts";
-import { checkedKeyState } from "../portable/checked-key-state.ts";
-import { checkedStateJson, withVersion } from "../portable/state-json.ts";
+import { checkedKeyState } from "../portable/actors/checked-key-state.ts";
+import { checkedStateJson, withVersion } from "../portable/values/state-json.ts";
 import { isBytes, kindOf } from "../runtime/value-kinds.ts";
 import { MemoryKey } from "./memory-key.ts";
 import { OfflineClock } from "./offline-clock.ts";

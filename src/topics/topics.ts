@@ -3,7 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import { TopicService } from "../gen/hedgerow/v1/topics_pb.ts";
 import { checkText } from "../limits.ts";
 import { outsideTraces } from "../observe/trace-context.ts";
-import { untilEnded } from "../portable/held-task.ts";
+import { untilEnded } from "../portable/claims/held-task.ts";
 import { type PeerRoute, type StreamRoute, serve } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";

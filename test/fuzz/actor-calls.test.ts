@@ -1,8 +1,8 @@
 // Any program may send a message to an actor, and any program may reply to a call.
 import { expect } from "bun:test";
 import { actor, HedgerowError, Integer, method, Rejected, silentLogger } from "../../src/index.ts";
-import { actorCalls, warningsOf } from "../../src/portable/actor-handle.ts";
-import { checkedActor } from "../../src/portable/checked-actor.ts";
+import { actorCalls, warningsOf } from "../../src/portable/actors/actor-handle.ts";
+import { checkedActor } from "../../src/portable/actors/checked-actor.ts";
 import { bytes } from "../kit/rpc/nodes.ts";
 import { stepRunnerOf } from "../kit/step-runner.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";

@@ -1,6 +1,6 @@
 // Anyone can write a state's key, and any program may respond to a step.
 import { expect } from "bun:test";
-import { StateJson } from "../../src/portable/state-json.ts";
+import { StateJson } from "../../src/portable/values/state-json.ts";
 import { stepOutcomeOf, stepRequestJson } from "../../src/sidecar/step-json.ts";
 import { keyChangeOf } from "../../src/actors/steps/key-change.ts";
 import { bytes } from "../kit/rpc/nodes.ts";

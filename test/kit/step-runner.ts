@@ -1,6 +1,6 @@
 import { type Logger, silentLogger } from "../../src/observe/logger.ts";
-import { checkedPrefixes } from "../../src/portable/checked-prefixes.ts";
-import { KeyStateRunner } from "../../src/portable/run-step.ts";
+import { checkedPrefixes } from "../../src/portable/actors/checked-prefixes.ts";
+import { KeyStateRunner } from "../../src/portable/actors/run-step.ts";
 
 /** The runner of the options `keyStates` and `actors`. Its own clock stands at 0. */
 export function stepRunnerOf(

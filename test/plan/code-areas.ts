@@ -9,7 +9,7 @@ export function inSource(folders: string): string[] {
 
 export const TRANSPORTS = [
   ...inSource("client/transport"),
-  "src/portable/block-meter.ts",
+  "src/portable/claims/block-meter.ts",
   "clients/go/{call,connectionpool,dispatcher,duplicate,endpoint,feed,proxy,retrier,silence}*.go",
   "clients/go/{batch,blockmeter,nodetimeout,sharing}.go",
   `${PYTHON}/{_batches,_transport}/**`,
@@ -57,7 +57,7 @@ export const ACTORS = [
 ];
 export const SCHEDULES = [
   ...inSource("client/schedules schedules"),
-  "src/portable/call-job.ts",
+  "src/portable/jobs/call-job.ts",
   "clients/go/{job,run,schedule}*.go",
   `${PYTHON}/{_job,_schedule*}.py`,
   `${PYTHON}/_shared_runs/**`,

@@ -14,7 +14,7 @@ import {
   textOf,
 } from "../../src/index.ts";
 import { formatCursor } from "../../src/keys/read/cursor.ts";
-import { RENEWS_SNAPSHOT } from "../../src/portable/renews-snapshot.ts";
+import { RENEWS_SNAPSHOT } from "../../src/portable/keys/renews-snapshot.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";

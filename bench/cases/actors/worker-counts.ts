@@ -1,6 +1,6 @@
 // How three nodes behind HAProxy scale with the number of workers: the cost of a step, and the slow handlers that run at once.
 import { $ } from "bun";
-import { MAX_CONCURRENT_ALARMS } from "../../../src/portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../../src/portable/actors/checked-key-state.ts";
 import { BalancedCluster } from "../../../test/interop/balanced-cluster.ts";
 import {
   COUNTER_FLAGS,

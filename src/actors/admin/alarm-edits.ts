@@ -6,8 +6,8 @@ import type {
   ChangeAlarmRequest,
   ChangeAlarmResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { MAX_NAMED_ALARMS } from "../../portable/alarm-policies.ts";
-import { MAX_ALARM_DELAY_MS } from "../../portable/step-calls.ts";
+import { MAX_NAMED_ALARMS } from "../../portable/actors/alarm-policies.ts";
+import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { alarmToWire, listedAlarmOf } from "../alarms/listed-alarm.ts";
 import { alarmChangeOf, alarmOf, alarmsOf, describeAlarm, PLAIN_ALARM } from "../alarms/key-alarms.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../gen/hedgerow/v1/alarms_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { MAX_CONCURRENT_ALARMS } from "../../portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { KeySteps, RingResult } from "../steps/key-steps.ts";
 

@@ -1,7 +1,7 @@
 // The stored form of alarms. Each named alarm has a retry policy that the user declares.
 import { ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
 import { MAX_KEY_BYTES } from "../../limits.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { FAILED_AFTER } from "../../store/inbox-admin-ports.ts";
 
 export { ALARM_ROWS, NAMED_ALARM_ROWS } from "../../keys/read/prefix-rules.ts";

@@ -4,7 +4,7 @@ import { errorFields, HedgerowError } from "../../errors.ts";
 import type { RunQueuedCallRequest } from "../../gen/hedgerow/v1/inbox_pb.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import type { OwnTurn } from "../../owners/key-messages.ts";
-import { isRecordedRejection } from "../../portable/call-id.ts";
+import { isRecordedRejection } from "../../portable/actors/call-id.ts";
 import type { CallProgress, InboxStore } from "../../store/inbox-ports.ts";
 import type { AlarmAttemptsOptions } from "../alarms/attempts/alarm-attempts.ts";
 import { maxCrashPauseMs } from "../alarms/attempts/alarm-retries.ts";

@@ -1,4 +1,4 @@
-import { INVALID_CALL, UNKNOWN_METHOD } from "../../portable/actor-arguments.ts";
+import { INVALID_CALL, UNKNOWN_METHOD } from "../../portable/values/actor-arguments.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { truncate } from "../../runtime/truncate.ts";
 import { CAUSE_CHARACTERS, type StoredCall } from "../../store/inbox-ports.ts";

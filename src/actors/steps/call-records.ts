@@ -3,8 +3,8 @@
 import { HedgerowError, Rejected, rejectedError } from "../../errors.ts";
 import { CALL_ROWS } from "../../keys/read/prefix-rules.ts";
 import { checkBytes, checkText, MAX_KEY_BYTES } from "../../limits.ts";
-import { type CallId, isRecordedRejection } from "../../portable/call-id.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { type CallId, isRecordedRejection } from "../../portable/actors/call-id.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { formatCanonical, parseCanonical } from "./canonical-json.ts";
 
 const MAX_REPLY_BYTES = 64 * 1024;

@@ -3,10 +3,10 @@
 import type { AlarmChange, AlarmPolicies, StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";
 import { exceeds } from "../../limits.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
-import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/json-depth.ts";
-import { MAX_STATE_BYTES } from "../../portable/state-json.ts";
-import { MAX_ALARM_DELAY_MS } from "../../portable/step-calls.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
+import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/values/json-depth.ts";
+import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
+import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import type { NamedAlarms, StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 

@@ -1,5 +1,5 @@
 import type { Owners } from "../../owners/owners.ts";
-import { MAX_CONCURRENT_ALARMS } from "../../portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 
 /** Maximum attempts of one prefix at an owner, which keeps each in memory. Twelve workers take so many by default. */
 const MAX_PREFIX_ATTEMPTS = 12 * MAX_CONCURRENT_ALARMS;

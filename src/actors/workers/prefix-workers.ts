@@ -1,8 +1,8 @@
 import type { AlarmPolicies, AlarmPolicy, StepRequest } from "../../api/step-runner.ts";
 import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
-import { CALL_LEVELS, isTooDeep } from "../../portable/json-depth.ts";
-import { versionOfState } from "../../portable/state-version.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
+import { CALL_LEVELS, isTooDeep } from "../../portable/values/json-depth.ts";
+import { versionOfState } from "../../portable/actors/state-version.ts";
 import type { WorkerGroup } from "./worker-group.ts";
 import { attemptLimitOf } from "./worker-slots.ts";
 

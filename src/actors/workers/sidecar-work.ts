@@ -1,6 +1,6 @@
 import type { HedgerowError } from "../../errors.ts";
 import type { ProcessRoles } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { needsSidecarError } from "../../portable/needs-sidecar.ts";
+import { needsSidecarError } from "../../portable/actors/needs-sidecar.ts";
 
 /**
  * The error for a renewal that offers more than steps; null if it does not. Beside handlers of states, a `whileOwner`

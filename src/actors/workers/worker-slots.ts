@@ -1,6 +1,6 @@
 import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 import { SERVICE_BOUNDS } from "../../messaging/service-bounds.ts";
-import { MAX_CONCURRENT_ALARMS } from "../../portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import type { StepCall } from "./step-call.ts";
 
 /** Maximum attempts of all prefixes in one worker. Messages keep the rest of its handlers. */

@@ -8,7 +8,7 @@ import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { currentTraceHeaders } from "../../observe/trace-context.ts";
 import { currentCallersField } from "../../owners/callers.ts";
-import { newerStateError, versionOfState } from "../../portable/state-version.ts";
+import { newerStateError, versionOfState } from "../../portable/actors/state-version.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { HomeCalls } from "./home-calls.ts";
 import { noWorkerError } from "./missing-workers.ts";

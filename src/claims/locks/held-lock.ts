@@ -1,4 +1,4 @@
-import { HeldClaim } from "../../portable/held-claim.ts";
+import { HeldClaim } from "../../portable/claims/held-claim.ts";
 import type { Lease } from "../../lease/lease.ts";
 import type { LockWaiter } from "./lock-queue-server.ts";
 

@@ -4,7 +4,7 @@ import { settleWithin } from "../../concurrency/settle-within.ts";
 import { claimLostError, HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
-import { acquireWithin } from "../../portable/held-claim.ts";
+import { acquireWithin } from "../../portable/claims/held-claim.ts";
 import { RenewedClaims } from "../../lease/renewed-claims.ts";
 import type { WaitIds } from "../../lease/wait-ids.ts";
 import { namedRowName, parseToken } from "../../lease/row-name.ts";

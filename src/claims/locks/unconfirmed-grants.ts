@@ -1,6 +1,6 @@
 import { usageError } from "../../errors.ts";
 import { namedRowName } from "../../lease/row-name.ts";
-import { acquireWithin } from "../../portable/held-claim.ts";
+import { acquireWithin } from "../../portable/claims/held-claim.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";

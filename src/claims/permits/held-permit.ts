@@ -1,5 +1,5 @@
 import type { WaitIds } from "../../lease/wait-ids.ts";
-import { HeldClaim } from "../../portable/held-claim.ts";
+import { HeldClaim } from "../../portable/claims/held-claim.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 
 /** Identifies an acquisition in all messages about it. */

@@ -1,7 +1,7 @@
 import { claimLostError, HedgerowError } from "../../errors.ts";
 import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader } from "../../leader/call-leader.ts";
-import { acquireWithin } from "../../portable/held-claim.ts";
+import { acquireWithin } from "../../portable/claims/held-claim.ts";
 import { RenewedClaims } from "../../lease/renewed-claims.ts";
 import { reportedLeaseMs } from "../../lease/timing.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";

@@ -5,7 +5,7 @@ import {
   type ReleasePermitRequest,
 } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader, withStoreCause } from "../../leader/call-leader.ts";
-import { explainIfTimeout } from "../../portable/held-claim.ts";
+import { explainIfTimeout } from "../../portable/claims/held-claim.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";

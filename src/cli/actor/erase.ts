@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import { erasedActorOf } from "../../portable/erased-actor.ts";
+import { erasedActorOf } from "../../portable/actors/erased-actor.ts";
 import { mayHaveWritten, partlyErasedError } from "../../actors/admin/unknown-outcomes.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";

@@ -1,6 +1,6 @@
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { usageError } from "../../errors.ts";
-import { MAX_ALARM_DELAY_MS } from "../../portable/step-calls.ts";
+import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import { parseDuration } from "../../runtime/duration.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";

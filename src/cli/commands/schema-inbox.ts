@@ -1,7 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { scopePrefixProblem } from "../../http/access/scope.ts";
 import { statePrefixesProblem } from "../../keys/state-prefixes/prefix-checks.ts";
-import { queueFunctionName } from "../../portable/queue-function-name.ts";
+import { queueFunctionName } from "../../portable/actors/queue-function-name.ts";
 import { command } from "../command.ts";
 import { PREFIX_SQL_FLAGS, printStatement, requireStore } from "./prefix-sql.ts";
 

@@ -1,6 +1,6 @@
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import type { ClientAttempt } from "../../client/schedules/schedule-loop.ts";
-import { LINGER_MS, type RunResult, timedOutResult } from "../../portable/call-job.ts";
+import { LINGER_MS, type RunResult, timedOutResult } from "../../portable/jobs/call-job.ts";
 import { timeText } from "../../rpc/timestamp.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";

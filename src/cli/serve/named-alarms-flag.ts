@@ -1,5 +1,5 @@
 import { readable } from "../../node/options/setting-kinds.ts";
-import type { DeclaredAlarm } from "../../portable/alarm-policies.ts";
+import type { DeclaredAlarm } from "../../portable/actors/alarm-policies.ts";
 import { parseDuration } from "../../runtime/duration.ts";
 
 /** A prefix may contain `=` and `:`. */

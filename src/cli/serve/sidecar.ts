@@ -2,7 +2,7 @@ import { usageError } from "../../errors.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-runner.ts";
 import { passiveError } from "../../node/passive.ts";
-import { alarmPoliciesOf } from "../../portable/alarm-policies.ts";
+import { alarmPoliciesOf } from "../../portable/actors/alarm-policies.ts";
 import { shellWord } from "../../runtime/printed-command.ts";
 import { fetchLimit } from "../../runtime/system.ts";
 import type { Callbacks, CallbacksOptions } from "../../sidecar/callbacks.ts";

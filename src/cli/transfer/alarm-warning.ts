@@ -1,4 +1,4 @@
-import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { ALARM_ROWS, NAMED_ALARM_ROWS, parseAlarm } from "../../actors/alarms/stored-alarm.ts";
 import type { InputEntry } from "./input-format.ts";
 

@@ -1,6 +1,6 @@
 // An alarm that fires during an import may call an actor that has not arrived. So the import first writes a later time.
 import { ALARM_ROWS, NAMED_ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { parseAlarm } from "../../actors/alarms/stored-alarm.ts";
 import type { SpooledKey } from "./key-spool.ts";
 

@@ -2,9 +2,9 @@ import type { AttachedClient, AttachedSharder, AttachHandlers } from "../../api/
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
-import { checkedPrefixes } from "../../portable/checked-prefixes.ts";
-import { addNode } from "../../portable/handler-node.ts";
-import { KeyStateRunner } from "../../portable/run-step.ts";
+import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
+import { addNode } from "../../portable/messages/handler-node.ts";
+import { KeyStateRunner } from "../../portable/actors/run-step.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import type { ProcessRoles, TaskFailures } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { BlockMeter } from "../../portable/block-meter.ts";
+import type { BlockMeter } from "../../portable/claims/block-meter.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";

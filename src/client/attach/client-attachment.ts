@@ -6,7 +6,7 @@ import {
   type MemberStatus,
   type WatchAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { BlockMeter, blockedText } from "../../portable/block-meter.ts";
+import { BlockMeter, blockedText } from "../../portable/claims/block-meter.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentCalls, AttachmentLink } from "./attachment-calls.ts";

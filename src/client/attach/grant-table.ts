@@ -4,7 +4,7 @@ import type {
   Grants,
   RenewAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { type BlockMeter, blockedText } from "../../portable/block-meter.ts";
+import { type BlockMeter, blockedText } from "../../portable/claims/block-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { ClientGrant, LEADERSHIP } from "./client-grant.ts";
 

@@ -5,8 +5,8 @@ import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
   runTask,
-} from "../../portable/abandoned-handlers.ts";
-import { HeldTask } from "../../portable/held-task.ts";
+} from "../../portable/messages/abandoned-handlers.ts";
+import { HeldTask } from "../../portable/claims/held-task.ts";
 import { type ClientGrant, grantLostError, LEADERSHIP } from "./client-grant.ts";
 
 /** The kinds of tasks, named as their counts in a renewal. */

@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
-import { needsSidecarError } from "../../portable/needs-sidecar.ts";
+import { needsSidecarError } from "../../portable/actors/needs-sidecar.ts";
 import type { RenewalRoles } from "./attachment-renewer.ts";
 import type { MemberHandlers } from "./delivery-runner.ts";
 

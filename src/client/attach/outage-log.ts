@@ -1,6 +1,6 @@
 import { errorFields, type HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
-import { BLOCKED_FIX } from "../../portable/block-meter.ts";
+import { BLOCKED_FIX } from "../../portable/claims/block-meter.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 

@@ -1,13 +1,13 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { endWork } from "../../portable/end-work.ts";
+import { endWork } from "../../portable/work/end-work.ts";
 import type * as api from "../../api/index.ts";
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { BLOCKED_FIX } from "../../portable/block-meter.ts";
-import type { ProgramWaits } from "../../portable/program-waits.ts";
-import { withPermitOf } from "../../portable/with-claim.ts";
+import { BLOCKED_FIX } from "../../portable/claims/block-meter.ts";
+import type { ProgramWaits } from "../../portable/work/program-waits.ts";
+import { withPermitOf } from "../../portable/claims/with-claim.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";

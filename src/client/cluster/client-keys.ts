@@ -12,7 +12,7 @@ import type {
 import { HedgerowError, usageError } from "../../errors.ts";
 import type * as api from "../../api/index.ts";
 import { checkEntryId, requireTtl } from "../../api/checks/keys.ts";
-import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/renews-snapshot.ts";
+import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/keys/renews-snapshot.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
 import { entryFromWire, keyFromWire, resultFromWire } from "./from-wire.ts";

@@ -6,7 +6,7 @@ import type {
   SendToOwnerOptions,
 } from "../../api/messages.ts";
 import { HedgerowError } from "../../errors.ts";
-import { callIdOf } from "../../portable/call-id.ts";
+import { callIdOf } from "../../portable/actors/call-id.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";

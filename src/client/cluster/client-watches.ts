@@ -16,9 +16,9 @@ import {
   type MirrorBatch,
   type MirrorSource,
   openMirror,
-} from "../../portable/mirror.ts";
-import type { ProgramWaits } from "../../portable/program-waits.ts";
-import { startPrefixWatch } from "../../portable/watch-starts.ts";
+} from "../../portable/keys/mirror.ts";
+import type { ProgramWaits } from "../../portable/work/program-waits.ts";
+import { startPrefixWatch } from "../../portable/keys/watch-starts.ts";
 import { asOutage, NEVER_MS } from "../../rpc/proxy-error.ts";
 import { joinSignals, withLeaveSignal } from "../../runtime/iteration.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";

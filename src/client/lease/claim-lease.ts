@@ -1,6 +1,6 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import type { HedgerowError } from "../../errors.ts";
-import type { BlockMeter } from "../../portable/block-meter.ts";
+import type { BlockMeter } from "../../portable/claims/block-meter.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
 /** Minimum milliseconds between two renewals, and minimum timeout of one. A lease near 0 must not cause a busy loop. */

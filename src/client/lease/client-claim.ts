@@ -1,7 +1,7 @@
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
-import { blockedText } from "../../portable/block-meter.ts";
-import { HeldClaim } from "../../portable/held-claim.ts";
+import { blockedText } from "../../portable/claims/block-meter.ts";
+import { HeldClaim } from "../../portable/claims/held-claim.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { ClaimLease, type LeaseGrant } from "./claim-lease.ts";

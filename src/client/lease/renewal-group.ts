@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import { BlockMeter } from "../../portable/block-meter.ts";
+import { BlockMeter } from "../../portable/claims/block-meter.ts";
 import type { Clock, Random, Timer } from "../../runtime/runtime.ts";
 import type { NodeAddresses } from "../transport/node-addresses.ts";
 import type { ClaimKind, Duplicate } from "./claim-kind.ts";

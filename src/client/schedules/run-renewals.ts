@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../../errors.ts";
 import { type RenewRunRequestSchema, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { RenewalMeter } from "../../portable/renewal-meter.ts";
+import type { RenewalMeter } from "../../portable/claims/renewal-meter.ts";
 import type { SharedRenewals } from "../lease/claim-lease.ts";
 import { MAX_SHARED } from "./limits.ts";
 import type { RunServiceCalls } from "./run-service-calls.ts";

@@ -2,7 +2,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { RunResult } from "../../portable/call-job.ts";
+import type { RunResult } from "../../portable/jobs/call-job.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import { truncate } from "../../runtime/truncate.ts";

@@ -1,5 +1,5 @@
 import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
-import { RenewalMeter } from "../../portable/renewal-meter.ts";
+import { RenewalMeter } from "../../portable/claims/renewal-meter.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { SharedRenewals } from "../lease/claim-lease.ts";
 import { MAX_ALONE } from "./limits.ts";

@@ -9,7 +9,7 @@ import type {
 import type { CallGate } from "../../concurrency/call-gate.ts";
 import type { HedgerowError } from "../../errors.ts";
 import type { OpenStreamRequestSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { ProgramWaits } from "../../portable/program-waits.ts";
+import type { ProgramWaits } from "../../portable/work/program-waits.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { onAbort } from "../../runtime/abort.ts";

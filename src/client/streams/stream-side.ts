@@ -1,6 +1,6 @@
 import { type ErrorCode, HedgerowError } from "../../errors.ts";
 import type { StreamFailure, StreamPart } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { warnOfLateMessage } from "../../portable/late-message.ts";
+import { warnOfLateMessage } from "../../portable/messages/late-message.ts";
 import { BatchItems } from "../../rpc/byte-batch.ts";
 import { STREAM_WAIT_MS } from "../../rpc/limits.ts";
 import { onAbort } from "../../runtime/abort.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import { expiringIdError, isRecordedRejection } from "../../portable/call-id.ts";
+import { expiringIdError, isRecordedRejection } from "../../portable/actors/call-id.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import { failureOf, isSentByNode } from "./connection.ts";
 import { errorAfterUnknownOutcome } from "./retry-rules.ts";

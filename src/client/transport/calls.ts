@@ -20,8 +20,8 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
-import { retryWindowMs } from "../../portable/call-id.ts";
-import { WatchStarts } from "../../portable/watch-starts.ts";
+import { retryWindowMs } from "../../portable/actors/call-id.ts";
+import { WatchStarts } from "../../portable/keys/watch-starts.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
 import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";

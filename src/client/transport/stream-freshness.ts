@@ -1,5 +1,5 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
-import { MAX_LAG_MS } from "../../portable/mirror.ts";
+import { MAX_LAG_MS } from "../../portable/keys/mirror.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
 /** Maximum rate of the client's clock, relative to a node's. */

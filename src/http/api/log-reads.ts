@@ -13,7 +13,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { OMITS_LARGE_VALUE } from "../../keys/read/page.ts";
-import { RENEWS_SNAPSHOT } from "../../portable/renews-snapshot.ts";
+import { RENEWS_SNAPSHOT } from "../../portable/keys/renews-snapshot.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";

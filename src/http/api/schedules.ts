@@ -16,7 +16,7 @@ import {
   type RunStatusSchema,
   type ScheduleStatusSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { RunResult } from "../../portable/call-job.ts";
+import type { RunResult } from "../../portable/jobs/call-job.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { RunInfo, ScheduleInfo } from "../../api/schedules.ts";

@@ -3,7 +3,7 @@ import type { AttachServer } from "../../attach/attach-server.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { checkKey } from "../../limits.ts";
 import type { ClientParts } from "../../node/core.ts";
-import { isAlarmName } from "../../portable/alarm-policies.ts";
+import { isAlarmName } from "../../portable/actors/alarm-policies.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { RingResult } from "../../actors/steps/key-steps.ts";

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import { nameOfRow } from "../../lease/row-name.ts";
-import { replacedAt, versionOf } from "../../portable/version-text.ts";
+import { replacedAt, versionOf } from "../../portable/keys/version-text.ts";
 import { mayFollow } from "../../store/argument-checks.ts";
 import {
   type Commit,

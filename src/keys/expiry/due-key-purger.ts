@@ -1,4 +1,4 @@
-import { versionOf } from "../../portable/version-text.ts";
+import { versionOf } from "../../portable/keys/version-text.ts";
 import type { VersionHead } from "../../store/ports.ts";
 import { markOf, ttlOf } from "../marks.ts";
 import { isPurge } from "../read/hidden-versions.ts";

@@ -2,7 +2,7 @@ import { AdaptiveBatchSize } from "../../concurrency/adaptive-batch-size.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { HeldLease } from "../../lease/lease.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { versionOf } from "../../portable/version-text.ts";
+import { versionOf } from "../../portable/keys/version-text.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import {

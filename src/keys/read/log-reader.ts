@@ -17,8 +17,8 @@ import type {
   VersionPage,
 } from "../../api/keys.ts";
 import { readKeyPage } from "./key-page.ts";
-import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
-import type { WatchStarts } from "../../portable/watch-starts.ts";
+import { logMirrorError, type MirrorSource, openMirror } from "../../portable/keys/mirror.ts";
+import type { WatchStarts } from "../../portable/keys/watch-starts.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import { OMITS_LARGE_VALUE, readPage, readVersions, type ValueLimit } from "./page.ts";
 import { readListPage } from "./snapshot.ts";

@@ -1,6 +1,6 @@
 import type { ListOptions, ListPage } from "../../api/keys.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
-import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/renews-snapshot.ts";
+import { RENEWS_SNAPSHOT, type SnapshotRenewal } from "../../portable/keys/renews-snapshot.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
 import type { SnapshotPage, StoredEntry } from "../../store/ports.ts";

@@ -1,6 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { exceeds, MAX_NAME_BYTES } from "../../limits.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 
 // The times for which state prefixes keep their history are one setting: a JSON object of milliseconds by prefix. It is

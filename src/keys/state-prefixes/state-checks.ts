@@ -1,10 +1,10 @@
 // The checks of a state that a user writes directly. A state that fails them would break all steps of its actor.
 import { HedgerowError, usageError } from "../../errors.ts";
 import { exceeds } from "../../limits.ts";
-import { parseJsonObject } from "../../portable/faithful-json.ts";
-import { isTooDeep, TOO_DEEP } from "../../portable/json-depth.ts";
-import { MAX_STATE_BYTES } from "../../portable/state-json.ts";
-import { VERSION_FIELD, versionOfFields } from "../../portable/state-version.ts";
+import { parseJsonObject } from "../../portable/values/faithful-json.ts";
+import { isTooDeep, TOO_DEEP } from "../../portable/values/json-depth.ts";
+import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
+import { VERSION_FIELD, versionOfFields } from "../../portable/actors/state-version.ts";
 import { isTombstone } from "../marks.ts";
 import type { Change } from "../write.ts";
 import type { StatePrefixes } from "./state-prefixes.ts";

@@ -1,7 +1,7 @@
 import type { LogEntry } from "../../api/keys.ts";
 import type { WatchOptions } from "../../api/watches.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
-import { versionOf } from "../../portable/version-text.ts";
+import { versionOf } from "../../portable/keys/version-text.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import { checkVersionId } from "../../store/argument-checks.ts";
 import {

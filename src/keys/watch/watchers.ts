@@ -1,6 +1,6 @@
 import type { LogEntry } from "../../api/keys.ts";
 import type { HedgerowError } from "../../errors.ts";
-import { startPrefixWatch, WatchStarts } from "../../portable/watch-starts.ts";
+import { startPrefixWatch, WatchStarts } from "../../portable/keys/watch-starts.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { onLeave } from "../../runtime/iteration.ts";
 import { Operation } from "../../runtime/operation.ts";

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type HandlerSet, HandlerSetSchema } from "../../gen/hedgerow/v1/peer_pb.ts";
 import type { HandlerName } from "../../messaging/user-handlers.ts";
-import { trueKeys } from "../../portable/true-keys.ts";
+import { trueKeys } from "../../runtime/true-keys.ts";
 import type { NodeConfig } from "../config.ts";
 
 /** The facts about a node that its configuration lacks. */

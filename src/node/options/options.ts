@@ -16,7 +16,7 @@ import type { Logger } from "../../observe/logger.ts";
 import { checkShards, type PlacementName, type Sharding } from "../../owners/sharding.ts";
 import { type MemoryNetwork, ProcessNetwork } from "../../peers/memory-network.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../peers/link/limits.ts";
-import { checkedPrefixes } from "../../portable/checked-prefixes.ts";
+import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
 import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";

@@ -1,7 +1,7 @@
 import { HedgerowError, messageOf } from "../../errors.ts";
 import { TopicService } from "../../gen/hedgerow/v1/topics_pb.ts";
 import { type MemberRecord, PeerState } from "../../members/member.ts";
-import { untilEnded } from "../../portable/held-task.ts";
+import { untilEnded } from "../../portable/claims/held-task.ts";
 import { type PeerRoute, type StreamRoute, serve, serveStream } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";

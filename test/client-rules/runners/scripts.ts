@@ -2,9 +2,9 @@
 import type { AttachedClient, AttachHandlers } from "../../../src/api/attached-node.ts";
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
-import { actor, method } from "../../../src/portable/actor.ts";
-import { keyState } from "../../../src/portable/key-state.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { actor, method } from "../../../src/portable/actors/actor.ts";
+import { keyState } from "../../../src/portable/actors/key-state.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { ScriptOptions } from "../case.ts";
 import { runWorkWord } from "./work.ts";
 

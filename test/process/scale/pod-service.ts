@@ -1,6 +1,6 @@
 import { connect } from "../../../src/client/node.ts";
 import { messageOf } from "../../../src/errors.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { Node } from "../processes.ts";
 
 export const TOPIC = "room";

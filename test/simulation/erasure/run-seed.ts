@@ -4,7 +4,7 @@ import type { Log } from "../../../src/keys/log.ts";
 import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import { duePrefix } from "../../../src/keys/expiry/due-rows.ts";
 import type { Core } from "../../../src/node/core.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { HOUR_MS, MINUTE_MS } from "../scenarios/lifetime-kit.ts";

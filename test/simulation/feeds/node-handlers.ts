@@ -9,7 +9,7 @@ import { watchLog, watchPrefix } from "../../../src/http/api/watches.ts";
 import { FeedCalls } from "../../../src/http/feed/feed-calls.ts";
 import type { TopicStream } from "../../../src/http/feed/topic-group.ts";
 import type { Core } from "../../../src/node/core.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { ServedCall } from "../../../src/rpc/port.ts";
 import type { TopicListener } from "../../../src/topics/subscribers.ts";
 import type { Topics } from "../../../src/topics/topics.ts";

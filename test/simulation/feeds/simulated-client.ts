@@ -6,7 +6,7 @@ import { ClientFeeds, type UnreadLimits } from "../../../src/client/transport/fe
 import { NodeAddresses } from "../../../src/client/transport/node-addresses.ts";
 import { TopicPublisher } from "../../../src/client/transport/topic-publisher.ts";
 import { silentLogger as logger } from "../../../src/observe/logger.ts";
-import { ProgramWaits } from "../../../src/portable/program-waits.ts";
+import { ProgramWaits } from "../../../src/portable/work/program-waits.ts";
 import type { SimulatedCluster } from "../world/cluster.ts";
 import { usualLength } from "../world/faults.ts";
 import { Machine } from "../world/machine.ts";

@@ -1,6 +1,6 @@
 import type { Mirror } from "../../../src/api/watches.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { PrefixView } from "../../kit/histories/prefix-view.ts";
 import type { SimulatedCluster } from "../world/cluster.ts";

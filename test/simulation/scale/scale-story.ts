@@ -1,4 +1,4 @@
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { GAP } from "../scenarios/topic-kit.ts";
 import { Watcher } from "../scenarios/watcher.ts";
 import { Story } from "../scenarios/world.ts";

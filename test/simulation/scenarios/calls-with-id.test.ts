@@ -4,7 +4,7 @@ import type { SendToOwnerOptions } from "../../../src/api/messages.ts";
 import { HedgerowError, Rejected } from "../../../src/errors.ts";
 import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
 import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { KEY, StepStory } from "./step-story.ts";

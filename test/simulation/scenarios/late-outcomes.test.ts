@@ -4,7 +4,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { ClientWaits } from "../../../src/claims/admin/client-waits.ts";
 import { HedgerowService, RunService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { scheduleRoutes } from "../../../src/http/api/schedules.ts";
-import type { RunResult } from "../../../src/portable/call-job.ts";
+import type { RunResult } from "../../../src/portable/jobs/call-job.ts";
 import type { PeerRoute, ServedCall } from "../../../src/rpc/port.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
 import { MINUTE_MS, ScheduleStory, takes } from "./schedule-story.ts";

@@ -1,6 +1,6 @@
 // The case for a step's fence. The versions stop a former owner's commit only if the next owner has written the key.
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { dropFences } from "../states/broken-rules.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";

@@ -1,8 +1,8 @@
 // A service with named alarms on simulated nodes.
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { KeyStep, NamedAlarm } from "../../../src/api/key-states.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
+import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { unknownMethodError } from "../../../src/rpc/errors.ts";
 import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import { NAMED_ALARM_ROWS, type StoredAlarm } from "../../../src/actors/alarms/stored-alarm.ts";

@@ -2,7 +2,7 @@ import type { KeyStates, KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import type { KeySteps } from "../../../src/actors/steps/key-steps.ts";
 import { ALARM_ROWS, type StoredAlarm } from "../../../src/actors/alarms/stored-alarm.ts";

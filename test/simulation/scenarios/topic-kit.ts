@@ -1,4 +1,4 @@
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
 

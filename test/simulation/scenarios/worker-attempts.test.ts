@@ -1,7 +1,7 @@
 // The alarms of several owners in the same workers.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { KeyStep } from "../../../src/api/key-states.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";

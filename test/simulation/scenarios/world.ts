@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import type { HeldClaim } from "../../../src/portable/held-claim.ts";
+import type { HeldClaim } from "../../../src/portable/claims/held-claim.ts";
 import { CommitChecker, checkSingleLeader } from "../world/checkers.ts";
 import { type ClusterOptions, SimulatedCluster, type SimulatedNode } from "../world/cluster.ts";
 import { Holders } from "../world/holders.ts";

@@ -2,7 +2,7 @@
 import { spyOn } from "bun:test";
 import { isRejected, Rejected } from "../../../src/errors.ts";
 import { Log } from "../../../src/keys/log.ts";
-import { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { ActorRows } from "../../../src/actors/admin/actor-rows.ts";
 import { AlarmCalls } from "../../../src/actors/alarms/attempts/alarm-calls.ts";
 import { AlarmSlots } from "../../../src/actors/alarms/attempts/alarm-slots.ts";

@@ -1,4 +1,4 @@
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { injectProcessFaults } from "../attach/process-faults.ts";
 import { Services } from "../attach/services.ts";
 import { injectWorkerFaults } from "../workers/faults.ts";

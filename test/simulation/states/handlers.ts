@@ -1,7 +1,7 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { Rejected } from "../../../src/errors.ts";
-import { jsonOf } from "../../../src/portable/message-data.ts";
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import { jsonOf } from "../../../src/portable/messages/message-data.ts";
+import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { REJECTION_CODE, type StepRun, type StepVerb } from "../../kit/histories/step-history.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { Alarms } from "../../../src/actors/alarms/alarms.ts";
 import type { ListedAlarm } from "../../../src/actors/alarms/listed-alarm.ts";
 import { SHARDS } from "../attach/grant-checker.ts";

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Core } from "../../../src/node/core.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import type { StepMessage, StepVerb } from "../../kit/histories/step-history.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "../world/cluster.ts";

@@ -1,5 +1,5 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
-import { jsonOf } from "../../../src/portable/message-data.ts";
+import { jsonOf } from "../../../src/portable/messages/message-data.ts";
 import {
   ALARM_ROWS,
   NAMED_ALARM_ROWS,

@@ -3,7 +3,7 @@ import type { Core } from "../../../src/node/core.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import type { StepCall } from "../../../src/actors/workers/step-call.ts";
 import type { Worker } from "../../../src/actors/workers/worker.ts";
-import { MAX_CONCURRENT_ALARMS } from "../../../src/portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../../src/portable/actors/checked-key-state.ts";
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import { serverOf, WorkerStory } from "./worker-story.ts";
 

@@ -1,4 +1,4 @@
-import type { KeyStateRunner, StepContext } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner, StepContext } from "../../../src/portable/actors/run-step.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { SimulatedWorker } from "./simulated-worker.ts";
 

@@ -1,6 +1,6 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { type Game, PREFIX } from "../scenarios/step-story.ts";

@@ -1,7 +1,7 @@
 import type { MessageContext } from "../../../src/api/messages.ts";
 import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
 import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
-import type { KeyStateRunner, StepContext } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner, StepContext } from "../../../src/portable/actors/run-step.ts";
 import { stepViolations } from "../../kit/histories/step-checks.ts";
 import type { StepHistory } from "../../kit/histories/step-history.ts";
 import { injectOwnerFaults } from "../states/faults.ts";

@@ -1,4 +1,4 @@
-import type { KeyStateRunner } from "../../../src/portable/run-step.ts";
+import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { restartFailedNodes } from "../attach/restart-failed-nodes.ts";
 import type { SimulatedCluster } from "../world/cluster.ts";
 import { Balancer } from "./balancer.ts";

@@ -1,6 +1,6 @@
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { ALARM_ROWS, type StoredAlarm } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { WorkerServer } from "../../../src/actors/workers/worker-server.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import type { HeldClaim } from "../../../src/portable/held-claim.ts";
+import type { HeldClaim } from "../../../src/portable/claims/held-claim.ts";
 import type { Core } from "../../../src/node/core.ts";
 import type { SimulatedCluster, SimulatedNode } from "./cluster.ts";
 import { Holders } from "./holders.ts";

@@ -1,4 +1,4 @@
-import type { HeldClaim } from "../../../src/portable/held-claim.ts";
+import type { HeldClaim } from "../../../src/portable/claims/held-claim.ts";
 import type { Machine } from "./machine.ts";
 import type { Scheduler } from "./scheduler.ts";
 

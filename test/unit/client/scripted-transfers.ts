@@ -3,7 +3,7 @@ import type { TransferCalls } from "../../../src/client/transport/transfer-calls
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { RateLimitedWarner } from "../../../src/observe/rate-limited-warner.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { BatchBuilder, BatchItems, type WireBatch } from "../../../src/rpc/byte-batch.ts";
 import { onAbort } from "../../../src/runtime/abort.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";

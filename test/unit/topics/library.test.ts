@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import type { Subscription } from "../../../src/api/topics.ts";
 import { MAX_TOPIC_MESSAGE_BYTES } from "../../../src/limits.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";
-import { textOf } from "../../../src/portable/message-data.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { MAX_UNREAD_TOPIC_BYTES } from "../../../src/topics/buffered-subscription.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { start, startPair } from "../../kit/started.ts";

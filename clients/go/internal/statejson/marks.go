@@ -6,7 +6,7 @@ import (
 )
 
 // marks has the values that say which thing an object is, such as one line of an order before and after a step. Empty
-// values, such as "" and 0, do not count. The other clients have the same rules, which src/portable/DESIGN.md explains.
+// values, such as "" and 0, do not count. The other clients have the same rules, which src/portable/values/DESIGN.md explains.
 type marks struct {
 	// The JSON of the field id, or "".
 	id string

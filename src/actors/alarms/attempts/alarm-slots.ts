@@ -3,7 +3,7 @@ import type { StepRunner } from "../../../api/step-runner.ts";
 import { isWithinShare } from "../../../concurrency/prefix-gate.ts";
 import { SERVICE_BOUNDS } from "../../../messaging/service-bounds.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
-import { MAX_CONCURRENT_ALARMS } from "../../../portable/checked-key-state.ts";
+import { MAX_CONCURRENT_ALARMS } from "../../../portable/actors/checked-key-state.ts";
 import { onAbort } from "../../../runtime/abort.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
 import { keyMovedError } from "../../../owners/step-errors.ts";

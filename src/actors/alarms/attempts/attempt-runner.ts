@@ -7,7 +7,7 @@ import type { OwnTurn } from "../../../owners/key-messages.ts";
 import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
-} from "../../../portable/abandoned-handlers.ts";
+} from "../../../portable/messages/abandoned-handlers.ts";
 import { anySignal, onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { Outages } from "./outages.ts";

@@ -1,5 +1,5 @@
 // Compares the catalog with the functions and grants that a node wants. DESIGN.md has the rules.
-import { queueFunctionName } from "../../../portable/queue-function-name.ts";
+import { queueFunctionName } from "../../../portable/actors/queue-function-name.ts";
 import { printedCommand } from "../../../runtime/printed-command.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import type { InboxProblem } from "../../inbox-admin-ports.ts";

@@ -2,7 +2,7 @@
 // Users' queries depend on the names and types of its columns.
 import { usageError } from "../../../errors.ts";
 import { exceeds } from "../../../limits.ts";
-import { VERSION_FIELD } from "../../../portable/state-version.ts";
+import { VERSION_FIELD } from "../../../portable/actors/state-version.ts";
 import type { PrefixObject } from "../../adapter.ts";
 import { checkTableNames } from "../../argument-checks.ts";
 import { quoteText, revokeOthers, sortKey } from "../sql.ts";

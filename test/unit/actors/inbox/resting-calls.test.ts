@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Rejected } from "../../../../src/errors.ts";
-import { INVALID_CALL, UNKNOWN_METHOD } from "../../../../src/portable/actor-arguments.ts";
+import { INVALID_CALL, UNKNOWN_METHOD } from "../../../../src/portable/values/actor-arguments.ts";
 import { causeOf, RestingCalls } from "../../../../src/actors/inbox/resting-calls.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
 

@@ -1,6 +1,6 @@
 // Which messages count as the same call.
 import { expect, test } from "bun:test";
-import { textOf } from "../../../../src/portable/message-data.ts";
+import { textOf } from "../../../../src/portable/messages/message-data.ts";
 import { RecordedCall } from "../../../../src/actors/steps/call-records.ts";
 
 type Message = string | Uint8Array;

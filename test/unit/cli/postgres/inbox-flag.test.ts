@@ -7,7 +7,7 @@ import { runProgram } from "../../../../src/cli/program.ts";
 import { attach } from "../../../../src/client/index.ts";
 import type { HedgerowOptions } from "../../../../src/node/options/options.ts";
 import type { Finding } from "../../../../src/observe/finding.ts";
-import { queueFunctionName } from "../../../../src/portable/queue-function-name.ts";
+import { queueFunctionName } from "../../../../src/portable/actors/queue-function-name.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { cli, cliKit } from "../../../kit/cli/cli-kit.ts";
 import { INBOX, type InboxDatabase, inboxDatabase } from "../../../kit/postgres/inbox-database.ts";

@@ -1,7 +1,7 @@
 // Imports into a cluster whose service runs.
 import { expect, test } from "bun:test";
 import type { HedgerowNode } from "../../../../src/api/node.ts";
-import { textOf } from "../../../../src/portable/message-data.ts";
+import { textOf } from "../../../../src/portable/messages/message-data.ts";
 import { until } from "../../../kit/wait.ts";
 import { beforeTransactions, exportOf, startStateNode } from "./transfer-kit.ts";
 

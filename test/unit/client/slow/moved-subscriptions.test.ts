@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { connect } from "../../../../src/client/node.ts";
 import type { Hedgerow } from "../../../../src/hedgerow.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
-import { textOf } from "../../../../src/portable/message-data.ts";
+import { textOf } from "../../../../src/portable/messages/message-data.ts";
 import { SuiteCluster } from "../../../kit/cluster-suite/suite-cluster.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 

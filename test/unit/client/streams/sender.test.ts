@@ -2,7 +2,7 @@ import { expect, spyOn, test } from "bun:test";
 import { PassThrough } from "node:stream";
 import type { StreamInput, StreamOptions } from "../../../../src/api/messages.ts";
 import { ClientStreams } from "../../../../src/client/streams/client-streams.ts";
-import { ProgramWaits } from "../../../../src/portable/program-waits.ts";
+import { ProgramWaits } from "../../../../src/portable/work/program-waits.ts";
 import { CallGate } from "../../../../src/concurrency/call-gate.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { batchOf, outcomeOf, ScriptedTransfers, settled } from "../scripted-transfers.ts";

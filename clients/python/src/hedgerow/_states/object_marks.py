@@ -1,6 +1,6 @@
 """Tells by their JSON whether two objects of a state are the same thing, such as a line before and after a step.
 
-The clients for Go and TypeScript have the same rules, which src/portable/DESIGN.md explains.
+The clients for Go and TypeScript have the same rules, which src/portable/values/DESIGN.md explains.
 """
 
 from collections.abc import Iterable

@@ -1,0 +1,150 @@
+// Runs the program's handlers of states: in the library, in an attached process, and in `offlineKey`.
+import type { KeyStep } from "../../api/key-states.ts";
+import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import { HedgerowError, rejectionIn } from "../../errors.ts";
+import type { Logger } from "../../observe/logger.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { CheckedKeyState } from "./checked-key-state.ts";
+import { FieldWarnings } from "../values/field-warnings.ts";
+import { addNode } from "../messages/handler-node.ts";
+import { replyBytesOf } from "../messages/reply-bytes.ts";
+import { StepCalls } from "./step-calls.ts";
+
+/** The part of a handler's context that a step passes on. `signal` is read only if the handler reads it. */
+export type StepContext = Pick<KeyStep, "key" | "attempt" | "signal">;
+
+export interface KeyStateRunnerOptions {
+  /** Returns the value of `step.node`. */
+  readonly node: () => unknown;
+  /** For `step.time`, if the request has none. */
+  readonly clock: Pick<Clock, "wallMicros">;
+  readonly logger: Logger;
+}
+
+/** The options `keyStates` and `actors` as a `StepRunner`. It keeps no state between steps. */
+export class KeyStateRunner implements StepRunner {
+  readonly #byPrefix = new Map<string, CheckedKeyState & { readonly warnings: FieldWarnings }>();
+
+  constructor(
+    byPrefix: ReadonlyMap<string, CheckedKeyState>,
+    private readonly options: KeyStateRunnerOptions,
+  ) {
+    for (const [prefix, checked] of byPrefix)
+      this.#byPrefix.set(prefix, {
+        ...checked,
+        warnings: new FieldWarnings(prefix, options.logger),
+      });
+  }
+
+  get prefixes(): string[] {
+    return [...this.#byPrefix.keys()];
+  }
+
+  versionOf(prefix: string): number | null {
+    return this.#byPrefix.get(prefix)?.json.version ?? null;
+  }
+
+  alarmTimeoutMs(prefix: string): number | null {
+    return this.#byPrefix.get(prefix)?.alarmTimeoutMs ?? null;
+  }
+
+  namedAlarms(prefix: string): AlarmPolicies | undefined {
+    return this.#byPrefix.get(prefix)?.namedAlarms;
+  }
+
+  /** The names of an actor's methods; undefined for a plain handler of states. */
+  methodsOf(prefix: string): readonly string[] | undefined {
+    return this.#byPrefix.get(prefix)?.methodNames;
+  }
+
+  maxConcurrentAlarms(prefix: string): number | undefined {
+    return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
+  }
+
+  /**
+   * Runs one step. Throws the handler's error, `no_handler`, and `handler_failed` for a state or reply that is invalid.
+   * The caller limits the reply's size, and discards the outcome if the signal has aborted.
+   */
+  async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+    const { prefix, data, alarmName, state: stored } = request;
+    const keyState = this.#byPrefix.get(prefix);
+    if (keyState === undefined) throw noStepHandlerError(prefix, "handlers");
+    const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
+    if (alarmName !== undefined && named === undefined)
+      throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
+    if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
+      throw noStepHandlerError(prefix, "onAlarm");
+    const { handlers, handleMessage, json, warnings } = keyState;
+    const state = json.decode(context.key, stored, warnings);
+    const before = JSON.stringify(state);
+    const objects = stored === null ? null : json.noteObjects(state);
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1e3);
+    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
+    const step = addNode(stepOf(request, context, calls), this.options.node() as KeyStep["node"]);
+    let returned: unknown;
+    try {
+      if (named !== undefined) await named(state, step);
+      else if (data === null) await handlers.onAlarm?.(state, step);
+      else returned = await handleMessage(state, data, step, warnings);
+    } catch (cause) {
+      const rejection = rejectionIn(cause);
+      if (data !== null || rejection === null) throw rejection ?? cause;
+      // An alarm has no sender that could get a rejection, so it counts as a failure.
+      throw new HedgerowError("handler_failed", rejection.message, { cause });
+    } finally {
+      calls.end();
+    }
+    const reply = replyBytesOf(returned);
+    const { change } = calls;
+    if (change.delete) return { reply, delete: true };
+    let changed = json.encodeChanged(context.key, state, stored, before, warnings);
+    if (changed !== undefined) {
+      const losses = objects === null ? [] : json.findLosses(objects);
+      const findOmitted = data === null ? undefined : keyState.findOmitted;
+      if (losses.length > 0)
+        await json.checkLosses(context.key, losses, (loss) =>
+          findOmitted?.(data as Uint8Array, loss),
+        );
+    } else if (
+      // Store an unchanged state in two cases. A new key that sets an alarm needs one, or the node would drop the
+      // alarm. And a generated value, such as a random default, would otherwise differ in the next step.
+      stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before)
+    )
+      changed = json.encodeChanged(context.key, state, stored, null, warnings);
+    return { reply, ...change, ...(changed !== undefined && { state: changed }) };
+  }
+}
+
+export function noStepHandlerError(prefix: string, missing: string): HedgerowError {
+  const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
+  return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
+}
+
+/** Builds the `step` argument of a handler. Its methods do not use `this`, so a handler may destructure it. */
+function stepOf(
+  { data, alarmName, alarmAt, namedAlarmTimes }: StepRequest,
+  context: StepContext,
+  calls: StepCalls,
+): Omit<KeyStep, "node"> {
+  return {
+    key: context.key,
+    attempt: context.attempt,
+    get signal() {
+      return context.signal;
+    },
+    get time() {
+      return new Date(calls.timeMs); // a new one, since a Date can be changed
+    },
+    alarmTime:
+      (data === null && alarmName === undefined) || alarmAt === null ? null : new Date(alarmAt),
+    alarmTimeOf(name) {
+      calls.checkName("alarmTimeOf", name);
+      const at = namedAlarmTimes?.get(name);
+      return at === undefined ? null : new Date(at);
+    },
+    setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
+    setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
+    cancelAlarm: (name) => calls.cancelAlarm(name),
+    delete: () => calls.delete(),
+  };
+}

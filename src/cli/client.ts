@@ -8,7 +8,7 @@ import { Renewer } from "../client/lease/renewer.ts";
 import { Calls as ClientCalls } from "../client/transport/calls.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { StatusRequestSchema, StatusResponse } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { openTracer } from "../node/tracing.ts";
+import { openTracer } from "../node/metrics/tracing.ts";
 import { silentLogger } from "../observe/logger.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";

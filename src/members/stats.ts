@@ -1,6 +1,6 @@
 import { HedgerowError } from "../errors.ts";
 
-/** Counts of membership events since the node's start. node/metrics.ts exports them. */
+/** Counts of membership events since the node's start. node/metrics/metrics.ts exports them. */
 export class GossipStats {
   /**
    * Probe rounds by result. `spared`: another response made the probe unnecessary. `answered`: a response in time.

@@ -9,7 +9,7 @@ import type { Handlers } from "../messaging/messaging.ts";
 import type { HostPort } from "../router/application.ts";
 import type { KeySource } from "../router/key-source.ts";
 import { DEFAULT_STREAM_LIMITS, type StreamLimits } from "../peers/link/limits.ts";
-import type { SpillCapacity } from "./spill-capacity.ts";
+import type { SpillCapacity } from "./spill/spill-capacity.ts";
 
 /** Default limits for clients, and for each other node. */
 export const DEFAULT_LIMITS = { maxCalls: 10_000, maxStreams: DEFAULT_STREAM_LIMITS.maxStreams };

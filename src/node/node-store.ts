@@ -9,7 +9,7 @@ import { countedStore, type StoreTracker } from "../store/counted.ts";
 import { NO_STORE, openStore } from "../store/open.ts";
 import { OutageLogger } from "../store/outage-logger.ts";
 import type { Fence, LockStore, Store } from "../store/ports.ts";
-import type { NodeCounts } from "./counts.ts";
+import type { NodeCounts } from "./metrics/counts.ts";
 
 // `bun --watch` replaces a program by its next version in the same process (exec), without waiting for anything. So
 // the old program leaves a list of its locks in the environment, and the new one releases them. Their holder has

@@ -1,6 +1,6 @@
 import { type CallCount, Histogram } from "./call-counts.ts";
 
-// The form of metrics. node/metrics.ts defines most of them, and DESIGN.md lists the other files.
+// The form of metrics. node/metrics/metrics.ts defines most of them, and DESIGN.md lists the other files.
 
 export type Labels = Readonly<Record<string, string>>;
 

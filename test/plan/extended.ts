@@ -356,7 +356,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     dependsOn: [
       inSource("claim-admin cli/dev cli/doctor http/dashboard http/memory keys/watch lock"),
       inSource("observe owners router semaphore spill"),
-      "src/node/metrics.ts",
+      "src/node/metrics/metrics.ts",
       "deploy/monitoring/**",
       "examples/{documents,tic-tac-toe}/**",
     ].flat(),

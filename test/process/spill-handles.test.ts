@@ -1,4 +1,4 @@
-// A spill store by its handle, through real nodes. test/unit/node/spill-calls.test.ts has the rules of each call.
+// A spill store by its handle, through real nodes. test/unit/node/spill/spill-calls.test.ts has the rules of each call.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill-capacity.ts";
+import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill/spill-capacity.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { command } from "../command.ts";
 import { stoppable } from "../exit.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import type { TokenReport } from "../../node/token-report.ts";
+import type { TokenReport } from "../../node/reports/token-report.ts";
 import { contentLines, unquoted } from "../../runtime/text.ts";
 import type { ClientTokens } from "./access.ts";
 import {

@@ -28,7 +28,7 @@ import type {
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { ClientParts } from "../../node/core.ts";
-import type { ProcessReport } from "../../node/process-reporter.ts";
+import type { ProcessReport } from "../../node/reports/process-reporter.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { passedCallers, withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";

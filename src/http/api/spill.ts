@@ -14,8 +14,8 @@ import type { HedgerowNode } from "../../api/node.ts";
 import type { SpillBatch, SpillLimits, SpillStore, SpillWriter } from "../../api/spill.ts";
 import { publicError } from "../../rpc/errors.ts";
 import type { ClientParts } from "../../node/core.ts";
-import { openSpill } from "../../node/open-spill.ts";
-import { limitsFromWire, statusToWire } from "../../node/spill-wire.ts";
+import { openSpill } from "../../node/spill/open-spill.ts";
+import { limitsFromWire, statusToWire } from "../../node/spill/spill-wire.ts";
 import { refuseHandle } from "../../api/checks/spill-handle.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 

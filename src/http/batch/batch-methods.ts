@@ -3,7 +3,7 @@ import type { HandlerContext } from "@connectrpc/connect";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { BatchSizes } from "../../node/batch-sizes.ts";
+import type { BatchSizes } from "../../node/metrics/batch-sizes.ts";
 import { RENEW_CLAIMS } from "../../rpc/client-services.ts";
 import { decodeFast, encodeFast, type MessageFields } from "../../rpc/plain-codec.ts";
 import type { PeerRoute } from "../../rpc/port.ts";

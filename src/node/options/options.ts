@@ -24,7 +24,7 @@ import { spanner } from "../../store/spanner/adapter.ts";
 import { passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
 import { type OptionValues, SETTINGS, sharedSettings } from "./settings.ts";
-import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill-capacity.ts";
+import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill/spill-capacity.ts";
 import type { HostPort } from "../../router/application.ts";
 import { DEFAULT_KEY_SOURCES, headerOrQuery, parseKeySources } from "../../router/key-source.ts";
 import { ambiguousUnitWarning } from "../../runtime/duration.ts";

@@ -7,7 +7,7 @@ import {
   StatusResponseSchema,
   WorkerReportSchema,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import { mergeWorkerReports, reportNodeWorkers } from "../../../src/node/worker-report.ts";
+import { mergeWorkerReports, reportNodeWorkers } from "../../../src/node/reports/worker-report.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { WorkerStory } from "../workers/worker-story.ts";
 import type { SimulatedNode } from "../world/cluster.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Liveness, PeerState, toWire } from "../../../src/members/member.ts";
 import { Observers } from "../../../src/members/observers.ts";
-import { memberMetrics } from "../../../src/node/metrics.ts";
+import { memberMetrics } from "../../../src/node/metrics/metrics.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
 import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { failureOf } from "../../kit/wait.ts";

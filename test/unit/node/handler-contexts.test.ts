@@ -11,7 +11,7 @@ import {
 } from "../../../src/index.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { webRuntime } from "../../../src/runtime/web.ts";
-import { ProgramHandlers } from "../../../src/node/program-handlers.ts";
+import { ProgramHandlers } from "../../../src/node/handlers/program-handlers.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { StepRunner } from "../../../../src/api/step-runner.ts";
-import { PacedHandlers } from "../../../../src/node/paced-handlers.ts";
+import { PacedHandlers } from "../../../../src/node/handlers/paced-handlers.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { AlarmCalls, type StoredAttempt } from "../../../../src/actors/alarms/attempts/alarm-calls.ts";

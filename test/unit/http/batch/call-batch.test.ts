@@ -6,7 +6,7 @@ import {
   type CallInBatch,
 } from "../../../../src/http/batch/call-batch.ts";
 import { BATCH_METHODS, batchKinds } from "../../../../src/http/batch/batch-methods.ts";
-import { BatchSizes } from "../../../../src/node/batch-sizes.ts";
+import { BatchSizes } from "../../../../src/node/metrics/batch-sizes.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import type { PeerRoute, ServedCall } from "../../../../src/rpc/port.ts";
 import { systemClock } from "../../../../src/runtime/system.ts";

@@ -1,6 +1,6 @@
-import type { SpillLimits, SpillStore } from "../api/spill.ts";
-import { HedgerowError } from "../errors.ts";
-import { otherLimit } from "../spill/limits.ts";
+import type { SpillLimits, SpillStore } from "../../api/spill.ts";
+import { HedgerowError } from "../../errors.ts";
+import { otherLimit } from "../../spill/limits.ts";
 
 /** The spill stores of a node. */
 interface Stores<Store> {

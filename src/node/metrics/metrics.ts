@@ -1,32 +1,32 @@
-import { version } from "../../package.json";
-import type { PeerStateName } from "../api/members.ts";
-import type { ClientMemory } from "../concurrency/client-memory.ts";
-import type { LeaderHint } from "../errors.ts";
-import type { Election } from "../leader/election.ts";
-import type { Lease } from "../lease/lease.ts";
-import { NO_EXPIRY } from "../keys/expiry/expiry.ts";
-import type { Log } from "../keys/log.ts";
-import type { Locks } from "../claims/locks/locks.ts";
-import type { Gossip } from "../members/gossip.ts";
-import type { Observers } from "../members/observers.ts";
-import type { CallCount } from "../observe/call-counts.ts";
-import { by, type Family, metrics, outcomes } from "../observe/families.ts";
-import type { ShardStats } from "../owners/shard-holder.ts";
-import { trafficMetrics } from "../peers/metrics.ts";
-import type { Semaphores } from "../claims/permits/semaphores.ts";
-import type { Spill } from "../spill/spill.ts";
-import type { Topics } from "../topics/topics.ts";
-import type { NodeTasks } from "./node-tasks.ts";
+import { version } from "../../../package.json";
+import type { PeerStateName } from "../../api/members.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import type { LeaderHint } from "../../errors.ts";
+import type { Election } from "../../leader/election.ts";
+import type { Lease } from "../../lease/lease.ts";
+import { NO_EXPIRY } from "../../keys/expiry/expiry.ts";
+import type { Log } from "../../keys/log.ts";
+import type { Locks } from "../../claims/locks/locks.ts";
+import type { Gossip } from "../../members/gossip.ts";
+import type { Observers } from "../../members/observers.ts";
+import type { CallCount } from "../../observe/call-counts.ts";
+import { by, type Family, metrics, outcomes } from "../../observe/families.ts";
+import type { ShardStats } from "../../owners/shard-holder.ts";
+import { trafficMetrics } from "../../peers/metrics.ts";
+import type { Semaphores } from "../../claims/permits/semaphores.ts";
+import type { Spill } from "../../spill/spill.ts";
+import type { Topics } from "../../topics/topics.ts";
+import type { NodeTasks } from "../node-tasks.ts";
 import type { BatchSizes } from "./batch-sizes.ts";
 import type { NodeCounts } from "./counts.ts";
-import type { FeedCounts } from "./feed-directory.ts";
-import { memberInfo } from "./member-info.ts";
-import type { NodeRoute } from "./node-route.ts";
-import type { TokenReport } from "./token-report.ts";
+import type { FeedCounts } from "../feed-directory.ts";
+import { memberInfo } from "../member-info.ts";
+import type { NodeRoute } from "../node-route.ts";
+import type { TokenReport } from "../reports/token-report.ts";
 
 // Loaded when metrics are first read. Until then the parts only count in plain numbers.
 
-export { scheduleMetrics } from "../schedules/schedule-metrics.ts";
+export { scheduleMetrics } from "../../schedules/schedule-metrics.ts";
 
 /** Sources of the metrics of a node with a store. */
 export interface MeasuredStore {

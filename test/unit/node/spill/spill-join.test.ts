@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { Hedgerow } from "../../../src/hedgerow.ts";
-import { memoryNetwork } from "../../../src/peers/memory-network.ts";
+import { Hedgerow } from "../../../../src/hedgerow.ts";
+import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 
 const KB = 1 << 10;
 const SMALL = { store: "none", spillMemory: 256 * KB, spillDisk: 0 } as const;

@@ -1,8 +1,8 @@
-import { ClientMemory } from "../concurrency/client-memory.ts";
-import type { ScratchFiles } from "../runtime/scratch.ts";
-import { Spill } from "../spill/spill.ts";
-import { CallForwarder } from "./call-forwarder.ts";
-import type { PartContext } from "./node-part.ts";
+import { ClientMemory } from "../../concurrency/client-memory.ts";
+import type { ScratchFiles } from "../../runtime/scratch.ts";
+import { Spill } from "../../spill/spill.ts";
+import { CallForwarder } from "../call-forwarder.ts";
+import type { PartContext } from "../node-part.ts";
 import { SpillCalls } from "./spill-calls.ts";
 
 /** The spill stores, the parts that bring clients' calls to them, and the memory that the stores leave for clients. */

@@ -1,10 +1,10 @@
 import { constants } from "node:fs";
 import { access, statfs } from "node:fs/promises";
 import { freemem } from "node:os";
-import { HedgerowError, messageOf } from "../errors.ts";
-import type { Logger } from "../observe/logger.ts";
-import { containerMemoryBytes } from "../runtime/memory-limit.ts";
-import type { Compression } from "../spill/limits.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { containerMemoryBytes } from "../../runtime/memory-limit.ts";
+import type { Compression } from "../../spill/limits.ts";
 
 /** Resources that spilled records may use on this node. */
 export interface SpillCapacity {

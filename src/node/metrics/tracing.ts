@@ -1,13 +1,13 @@
 import type { TracerProvider } from "@opentelemetry/api";
-import { HedgerowError } from "../errors.ts";
-import type { OnStreamEnd } from "../messaging/streams.ts";
-import type { ExportOptions } from "../observe/own-sdk.ts";
-import { programSdk } from "../observe/program-sdk.ts";
-import { LastingSpan, type TraceCall } from "../observe/trace-context.ts";
-import type { Tracer } from "../observe/tracer.ts";
-import type { PeerRoute, StreamRoute } from "../rpc/port.ts";
-import { onAbort } from "../runtime/abort.ts";
-import { environmentVariable } from "../runtime/system.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { OnStreamEnd } from "../../messaging/streams.ts";
+import type { ExportOptions } from "../../observe/own-sdk.ts";
+import { programSdk } from "../../observe/program-sdk.ts";
+import { LastingSpan, type TraceCall } from "../../observe/trace-context.ts";
+import type { Tracer } from "../../observe/tracer.ts";
+import type { PeerRoute, StreamRoute } from "../../rpc/port.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { environmentVariable } from "../../runtime/system.ts";
 
 const ENDPOINT_VARIABLES = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 
@@ -21,7 +21,7 @@ export async function openTracer(
 ): Promise<Tracer | null> {
   const provider = await openProvider(options, opened);
   if (provider === null) return null;
-  const { Tracer } = await import("../observe/tracer.ts");
+  const { Tracer } = await import("../../observe/tracer.ts");
   return new Tracer(provider, options.runtime.clock);
 }
 
@@ -36,7 +36,7 @@ async function openProvider(
     if (!ENDPOINT_VARIABLES.some((name) => environmentVariable(name) !== null)) return null;
   }
   if (environmentVariable("OTEL_TRACES_EXPORTER")?.toLowerCase() === "none") return null;
-  const { openOwnSdk } = await import("../observe/own-sdk.ts");
+  const { openOwnSdk } = await import("../../observe/own-sdk.ts");
   return openOwnSdk(options, opened);
 }
 

@@ -1,4 +1,4 @@
-import type { ProcessStateHandlers } from "../attach/state-handlers.ts";
+import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 
 /** Maximum names for each version of a prefix, so a report stays short with hundreds of workers. */
 const MAX_NAMES = 3;

@@ -1,12 +1,12 @@
-import type { AttachServer } from "../attach/attach-server.ts";
-import type { StatePrefixes } from "../keys/state-prefixes/state-prefixes.ts";
-import { PeerState } from "../members/member.ts";
-import type { Owners } from "../owners/owners.ts";
-import type { WorkerServer } from "../actors/workers/worker-server.ts";
+import type { AttachServer } from "../../attach/attach-server.ts";
+import type { StatePrefixes } from "../../keys/state-prefixes/state-prefixes.ts";
+import { PeerState } from "../../members/member.ts";
+import type { Owners } from "../../owners/owners.ts";
+import type { WorkerServer } from "../../actors/workers/worker-server.ts";
 import { ClusterReporter, type ClusterReporterOptions } from "./cluster-reporter.ts";
-import { HandlerGapWarner } from "./handlers/handler-gap-warner.ts";
-import { nodeHandlers } from "./handlers/node-handlers.ts";
-import type { PartContext } from "./node-part.ts";
+import { HandlerGapWarner } from "../handlers/handler-gap-warner.ts";
+import { nodeHandlers } from "../handlers/node-handlers.ts";
+import type { PartContext } from "../node-part.ts";
 import { ProcessReporter } from "./process-reporter.ts";
 import { reportNodeWorkers } from "./worker-report.ts";
 

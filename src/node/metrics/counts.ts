@@ -1,9 +1,9 @@
-import { CallCounts } from "../observe/call-counts.ts";
-import { traceWithin } from "../observe/trace-context.ts";
-import type { Tracer } from "../observe/tracer.ts";
-import { Traffic } from "../rpc/traffic.ts";
-import type { Clock } from "../runtime/runtime.ts";
-import { STORE_CALLS, type StoreCounts } from "../store/counted.ts";
+import { CallCounts } from "../../observe/call-counts.ts";
+import { traceWithin } from "../../observe/trace-context.ts";
+import type { Tracer } from "../../observe/tracer.ts";
+import { Traffic } from "../../rpc/traffic.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { STORE_CALLS, type StoreCounts } from "../../store/counted.ts";
 
 const NODE_CALLS = [
   "put",

@@ -1,12 +1,12 @@
-import type { MessageContext } from "../api/messages.ts";
-import type { OwnedKey } from "../api/owners.ts";
-import type { StepOutcome, StepRequest } from "../api/step-runner.ts";
-import { HedgerowError } from "../errors.ts";
-import { copiedReply } from "../messaging/handler-runner.ts";
-import { RelayError } from "../messaging/relay-error.ts";
-import { HandlerPacer, hasAlarmWaitedTooLong } from "../portable/messages/handler-pacer.ts";
-import type { Clock } from "../runtime/runtime.ts";
-import { keyMovedError } from "../owners/step-errors.ts";
+import type { MessageContext } from "../../api/messages.ts";
+import type { OwnedKey } from "../../api/owners.ts";
+import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
+import { HedgerowError } from "../../errors.ts";
+import { copiedReply } from "../../messaging/handler-runner.ts";
+import { RelayError } from "../../messaging/relay-error.ts";
+import { HandlerPacer, hasAlarmWaitedTooLong } from "../../portable/messages/handler-pacer.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { keyMovedError } from "../../owners/step-errors.ts";
 
 type Reply = ReturnType<typeof copiedReply>;
 type KeyContext = MessageContext & OwnedKey;

@@ -1,17 +1,17 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError } from "../../errors.ts";
 import type {
   AttachReportSchema,
   HandlerFailureSchema,
   ProcessStatusSchema,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { type HandlerSet, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
-import type { Gossip } from "../members/gossip.ts";
-import type { Owners } from "../owners/owners.ts";
-import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
-import type { ProcessHandlers } from "./handlers/handler-comparisons.ts";
-import { findHandlerGaps, type HandlerGap } from "./handlers/handler-gaps.ts";
-import { findSidecarGaps } from "./handlers/sidecar-gaps.ts";
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type HandlerSet, PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { Gossip } from "../../members/gossip.ts";
+import type { Owners } from "../../owners/owners.ts";
+import { type PeerRoute, type Peers, serve } from "../../rpc/port.ts";
+import type { ProcessHandlers } from "../handlers/handler-comparisons.ts";
+import { findHandlerGaps, type HandlerGap } from "../handlers/handler-gaps.ts";
+import { findSidecarGaps } from "../handlers/sidecar-gaps.ts";
 import { mergeWorkerReports, type WorkerReport } from "./worker-report.ts";
 
 const ASK_TIMEOUT_MS = 1_000;

@@ -1,23 +1,23 @@
 import type { DescMessage, DescMethodUnary, MessageShape } from "@bufbuild/protobuf";
-import { isHandle, refuseHandle } from "../api/checks/spill-handle.ts";
-import { CallGate } from "../concurrency/call-gate.ts";
-import type { ClientMemory } from "../concurrency/client-memory.ts";
-import { HedgerowError, usageError } from "../errors.ts";
+import { isHandle, refuseHandle } from "../../api/checks/spill-handle.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
+import type { ClientMemory } from "../../concurrency/client-memory.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import {
   HedgerowService,
   type SpillAppendRequest,
   type SpillFetchRequest,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { batchBytesOf, BatchItems, checkBatchBytes, type WireBatch } from "../rpc/byte-batch.ts";
-import { freeKept } from "../rpc/kept-encoding.ts";
-import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
-import { Operation } from "../runtime/operation.ts";
-import type { Clock } from "../runtime/runtime.ts";
-import { fetchRecords } from "../spill/handles/fetch-records.ts";
-import { LoadedSegments } from "../spill/handles/loaded-segments.ts";
-import type { LocalSpillStore } from "../spill/local-spill-store.ts";
-import type { Spill } from "../spill/spill.ts";
-import type { CallForwarder } from "./call-forwarder.ts";
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { batchBytesOf, BatchItems, checkBatchBytes, type WireBatch } from "../../rpc/byte-batch.ts";
+import { freeKept } from "../../rpc/kept-encoding.ts";
+import { type PeerHandler, type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { fetchRecords } from "../../spill/handles/fetch-records.ts";
+import { LoadedSegments } from "../../spill/handles/loaded-segments.ts";
+import type { LocalSpillStore } from "../../spill/local-spill-store.ts";
+import type { Spill } from "../../spill/spill.ts";
+import type { CallForwarder } from "../call-forwarder.ts";
 import { differenceInWords, openSpill } from "./open-spill.ts";
 import { fetchResponseOf, limitsFromWire, statusToWire } from "./spill-wire.ts";
 

@@ -1,19 +1,19 @@
 import { create } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import type { SpillLimits, SpillStore, TierStats } from "../api/spill.ts";
-import { HedgerowError } from "../errors.ts";
+import type { SpillLimits, SpillStore, TierStats } from "../../api/spill.ts";
+import { HedgerowError } from "../../errors.ts";
 import {
   type SpillFetchResponse,
   SpillFetchResponseSchema,
   type SpillLimits as WireLimits,
   type SpillStatus,
   SpillStatusSchema,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { batchEncodingOf } from "../rpc/batch-encoding.ts";
-import type { WireBatch } from "../rpc/byte-batch.ts";
-import { decodeAndKeep } from "../rpc/kept-encoding.ts";
-import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS } from "../spill/limits.ts";
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { batchEncodingOf } from "../../rpc/batch-encoding.ts";
+import type { WireBatch } from "../../rpc/byte-batch.ts";
+import { decodeAndKeep } from "../../rpc/kept-encoding.ts";
+import { isExpiry, MAX_EXPIRY_MS, MIN_EXPIRY_MS } from "../../spill/limits.ts";
 
 // The limits, the status and the records of a spill store, in the terms of the client API.
 

@@ -1,4 +1,4 @@
-import { Histogram } from "../observe/call-counts.ts";
+import { Histogram } from "../../observe/call-counts.ts";
 
 const BOUNDS = [1, 2, 4, 8, 16, 32, 64, 128, 256] as const;
 

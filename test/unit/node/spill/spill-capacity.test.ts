@@ -2,8 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { warnOfMemory } from "../../../src/node/spill-capacity.ts";
-import { silentLogger } from "../../../src/observe/logger.ts";
+import { warnOfMemory } from "../../../../src/node/spill/spill-capacity.ts";
+import { silentLogger } from "../../../../src/observe/logger.ts";
 
 /** A file system in memory on nearly every Linux machine. */
 const SHARED_MEMORY = "/dev/shm";
@@ -44,7 +44,7 @@ describe("in a container with 512 MiB on a larger machine", () => {
     (_, files) => {
       const program = `const { defaultMemoryBytes } = await import(process.argv[1]);
         console.log(defaultMemoryBytes());`;
-      const module = join(import.meta.dir, "../../../src/node/spill-capacity.ts");
+      const module = join(import.meta.dir, "../../../../src/node/spill/spill-capacity.ts");
       const script = `mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && ${files} &&
         mount --bind self /proc/$$/cgroup && exec "$0" "$@"`;
       const command = [

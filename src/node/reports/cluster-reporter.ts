@@ -1,17 +1,17 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { HedgerowError, messageOf } from "../errors.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
 import type {
   ClusterReportSchema,
   NodeConditionSchema,
   NodeReportSchema,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
-import type { Gossip } from "../members/gossip.ts";
-import { Liveness, type MemberRecord } from "../members/member.ts";
-import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
-import type { ProcessLimits } from "../runtime/process-limits.ts";
-import type { Runtime } from "../runtime/runtime.ts";
-import type { NodeConfig } from "./config.ts";
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { Gossip } from "../../members/gossip.ts";
+import { Liveness, type MemberRecord } from "../../members/member.ts";
+import { type PeerRoute, type Peers, serve } from "../../rpc/port.ts";
+import type { ProcessLimits } from "../../runtime/process-limits.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { NodeConfig } from "../config.ts";
 import type { TokenReport } from "./token-report.ts";
 
 /** Timeouts in milliseconds. A node checks its readiness before it responds to `examine`, which takes up to 2 s. */

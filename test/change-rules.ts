@@ -56,13 +56,12 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "process/{attach-grants,*handler*}",
   ),
   inSource(
-    "workers",
+    "actors/workers",
     "fuzz/worker-*",
     "process/{*workers,worker-*,releases/workers}",
     "interop/worker-*",
     "simulation/{,scenarios/}slow/worker*",
   ),
-  inSource("claim-admin", "process/{revoke,revoked,operator-commands}"),
   inSource(
     "cli",
     "fuzz/{cli-*,command-line,files,flags,import-files,passwords}",
@@ -116,12 +115,12 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "process/faults/{controls,partitions}",
   ),
   inSource(
-    "lock semaphore",
+    "claims",
     SIMULATED_CLUSTERS,
     "simulation/scenarios/slow/released-locks",
     "simulation/slow/cuts",
     "fuzz/lock-holder",
-    "process/{locks,revoke,revoked}",
+    "process/{locks,operator-commands,revoke,revoked}",
   ),
   inSource(
     "members",
@@ -197,7 +196,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "interop/spill-trial",
   ),
   inSource(
-    "states",
+    "actors",
     "simulation/slow/{ledgers,states,troubled-alarms}",
     "simulation/scenarios/slow/state-history",
     "contract/slow/*",
@@ -234,7 +233,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     tests: ["process/dumps/*", "process/releases/{data,migration}"],
   },
   { paths: ["src/rpc/**"], tests: [CLIENT_RULES, "interop/replaced-texts"] },
-  { paths: ["src/{keys,states,cli/transfer}/**"], tests: ["simulation/slow/{erasure,moves}"] },
+  { paths: ["src/{keys,actors,cli/transfer}/**"], tests: ["simulation/slow/{erasure,moves}"] },
   {
     paths: ["src/{errors,limits,index,hedgerow,main,process}.ts", "src/gen/**", "proto/**"],
     checks: ["generated:typescript"],
@@ -284,7 +283,7 @@ export const CHANGE_RULES: readonly ChangeRule[] = [
   {
     paths: [
       "src/client/schedules/**",
-      "src/portable/{call-job,renewal-meter}.ts",
+      "src/portable/*/{call-job,renewal-meter}.ts",
       "clients/go/{run,schedule}*.go",
       "clients/python/src/hedgerow/_schedule*.py",
       "clients/python/src/hedgerow/_shared_runs/**",

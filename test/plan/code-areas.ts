@@ -15,8 +15,7 @@ export const TRANSPORTS = [
   `${PYTHON}/{_batches,_transport}/**`,
 ];
 export const CLAIMS = [
-  ...inSource("client/claims client/lease lease lock semaphore"),
-  "src/portable/{ephemeral-lock,held-claim,held-task,locked-tasks,renewal-meter,with-claim}.ts",
+  ...inSource("client/claims client/lease lease claims/locks claims/permits portable/claims"),
   "clients/go/{acquire,claim,ephemeral,grant,held,lock,renew,semaphore,whilelocked}*.go",
   `${PYTHON}/_claims/**`,
   `${PYTHON}/_ephemeral_lock.py`,
@@ -24,14 +23,14 @@ export const CLAIMS = [
 export const WATCHES = [
   ...inSource("client/items http/feed keys/watch topics"),
   "src/client/cluster/client-{topics,watches}.ts",
-  "src/portable/mirror*.ts",
+  "src/portable/keys/mirror*.ts",
   "clients/go/{addressfeeds,feed,freshness,mirror,publisher,topics,unread,watch}*.go",
   `${PYTHON}/_watches/**`,
   `${PYTHON}/_topics.py`,
 ];
 /** The clients' `update` of a key. */
 export const KEY_UPDATES = [
-  "src/portable/{key-updater,update-pacer}.ts",
+  "src/portable/keys/{key-updater,update-pacer}.ts",
   "clients/go/update*.go",
   `${PYTHON}/_update*.py`,
 ];
@@ -44,12 +43,12 @@ export const TEST_HELPERS = [
 ];
 export const ATTACHMENTS = [
   ...inSource("attach client/attach node/handlers owners"),
-  "src/portable/{abandoned-handlers,handler-*,owned-observers}.ts",
+  "src/portable/*/{abandoned-handlers,handler-*,owned-observers}.ts",
   "clients/go/{attach,handler,keyturns,owners,resultsender,roles,task}*.go",
   `${PYTHON}/_attach/**`,
 ];
 export const ACTORS = [
-  ...inSource("portable states store/postgres/inbox workers"),
+  ...inSource("actors portable store/postgres/inbox"),
   "src/{api,node}/{actor-*,actors,key-states,step-runner}.ts",
   "clients/go/{actor,alarm,keystate,method,queuedcall,state,step,worker}*.go",
   "clients/go/internal/statejson/**",
@@ -63,8 +62,8 @@ export const SCHEDULES = [
   `${PYTHON}/_shared_runs/**`,
 ];
 export const BULK = [
-  ...inSource("client/items client/spill client/streams messaging spill"),
-  "src/{api,node}/*spill*.ts",
+  ...inSource("client/items client/spill client/streams messaging node/spill spill"),
+  "src/api/*spill*.ts",
   "clients/go/{spill*,*stream*,bytebatch,recordsender}.go",
   `${PYTHON}/{_messages,_spill}/**`,
 ];

@@ -354,8 +354,8 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     ],
     withoutTimedTests: PARTLY_TIMED,
     dependsOn: [
-      inSource("claim-admin cli/dev cli/doctor http/dashboard http/memory keys/watch lock"),
-      inSource("observe owners router semaphore spill"),
+      inSource("claims cli/dev cli/doctor http/dashboard http/memory keys/watch"),
+      inSource("observe owners router spill"),
       "src/node/metrics/metrics.ts",
       "deploy/monitoring/**",
       "examples/{documents,tic-tac-toe}/**",
@@ -397,7 +397,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     except: inFolder("process/releases", "export", "hanging-fetches", "traffic"),
     dependsOn: [
       TRANSPORTS,
-      inSource("keys lock members messaging peers rpc schedules spill states store topics"),
+      inSource("actors claims keys members messaging peers rpc schedules spill store topics"),
       "proto/**",
       "lib/**",
     ].flat(),
@@ -513,7 +513,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   scale: {
     files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: [...inSource("members owners peers workers store/postgres/connection"), CPU_LIMIT],
+    dependsOn: [...inSource("actors/workers members owners peers store/postgres/connection"), CPU_LIMIT],
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "haproxy"],
     isLong: true,
@@ -610,7 +610,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   loads: {
     files: [...LONG_LOADS, "test/interop/bulk-neighbors.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: [BULK, WATCHES, inSource("cli/transfer keys states store/postgres/keys")].flat(),
+    dependsOn: [BULK, WATCHES, inSource("actors cli/transfer keys store/postgres/keys")].flat(),
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,

@@ -5,13 +5,13 @@ import manifest from "../../../package.json";
 import { leftForLater, looseVersions, machinePaths, retries } from "./files.ts";
 import { type Source, sourceAt, sourcesOf } from "./sources.ts";
 
-const file = (text: string): Source => ({ path: "src/lock/a.ts", text });
+const file = (text: string): Source => ({ path: "src/lease/a.ts", text });
 
 test("no file has open to-do notes", async () => {
   expect(leftForLater(await sourcesOf("src", "test", "bench", "scripts"))).toEqual([]);
   expect(leftForLater([file("a;\n// TO" + "DO: more\n")])).toEqual([
     {
-      path: "src/lock/a.ts:2",
+      path: "src/lease/a.ts:2",
       problem: "leaves something for later: do it or drop it",
     },
   ]);

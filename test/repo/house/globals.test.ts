@@ -22,15 +22,15 @@ test("a use of a banned global is found anywhere", () => {
     'import { setTimeout as later } from "node:timers/promises"; export { later };',
   ];
   for (const use of uses) {
-    const findings = bannedGlobals([file("src/lock/a.ts", "// A first line.", use)]);
+    const findings = bannedGlobals([file("src/lease/a.ts", "// A first line.", use)]);
     expect(findings, use).toHaveLength(1);
-    expect(findings[0]?.path, use).toBe("src/lock/a.ts:2");
+    expect(findings[0]?.path, use).toBe("src/lease/a.ts:2");
   }
 });
 
 test("comments, texts, types, locals and other dates are not uses", () => {
   const source = file(
-    "src/lock/a.ts",
+    "src/lease/a.ts",
     "// Date.now() and setTimeout",
     'export const text = "Math.random()";',
     "export type Later = typeof setTimeout;",

@@ -26,7 +26,7 @@ test("each package is imported only in its own folder", async () => {
 
 test("every kind of import is found, and none in texts and comments", () => {
   const source = file(
-    "src/lock/all.ts",
+    "src/lease/all.ts",
     'import type { A } from "./a.ts";',
     'import { type B } from "./b.ts";',
     "import {",
@@ -44,12 +44,12 @@ test("every kind of import is found, and none in texts and comments", () => {
 });
 
 test("an import that points up or sideways is found", () => {
-  const up = file("src/lock/a.ts", 'import type { HedgerowNode } from "../node/api.ts";');
+  const up = file("src/lease/a.ts", 'import type { HedgerowNode } from "../node/api.ts";');
   const sideways = file("src/hashing/a.ts", 'import { HedgerowError } from "../errors.ts";');
   const unknown = file("src/utils/a.ts", "export const a = 1;");
-  const outside = file("src/lock/b.ts", 'import "../../test/repo/house/sources.ts";');
-  const bare = file("src/lock/c.ts", 'import { backoffMs } from "../runtime/runtime";');
-  const fine = file("src/lock/d.ts", 'import { backoffMs } from "../runtime/runtime.ts";');
+  const outside = file("src/lease/b.ts", 'import "../../test/repo/house/sources.ts";');
+  const bare = file("src/lease/c.ts", 'import { backoffMs } from "../runtime/runtime";');
+  const fine = file("src/lease/d.ts", 'import { backoffMs } from "../runtime/runtime.ts";');
   const findings = wrongDirections([up, sideways, unknown, outside, bare, fine]);
   expect(findings.map((finding) => finding.path)).toEqual([
     up.path,
@@ -102,7 +102,7 @@ test("a circular import is found, also between types", () => {
 
 test("a package in a foreign folder is found", () => {
   const line = 'const { Spanner } = await import("@google-cloud/spanner");';
-  const strange = file("src/lock/a.ts", line);
+  const strange = file("src/lease/a.ts", line);
   const own = file("src/store/spanner/a.ts", line);
   expect(foreignPackages([strange, own]).map((finding) => finding.path)).toEqual([strange.path]);
 });

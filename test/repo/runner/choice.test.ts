@@ -15,7 +15,7 @@ const fileOf = (name: string) => `test/${name}.test.ts`;
 
 test.each([
   // A changed path, a check and a test that it chooses, and a test that it leaves out.
-  ["src/lock/lock-queue.ts", "types", "process/locks", "process/schedules"],
+  ["src/claims/locks/lock-queue.ts", "types", "process/locks", "process/schedules"],
   ["src/store/postgres/log.ts", "lint", "unit/node/postgres/round-trips", "process/sidecar"],
   ["src/actors/workers/worker-server.ts", "types", "process/worker-scopes", "process/locks"],
   [

@@ -13,7 +13,7 @@ const FILES = {
   "README.md": "first",
   "bench/cluster.ts": "",
   "pages/read.md": "first",
-  "src/lock/lock.ts": "",
+  "src/claims/locks/lock.ts": "",
   "src/spill/spill.ts": "",
   "test/kit/released.ts": 'export const LAST_RELEASE = { name: "released" };',
   "test/kit/wait.ts": "",
@@ -86,7 +86,7 @@ test("a second run in the same clone is refused, and the first one passes", asyn
   expect(await finish()).toEqual([0, ""]);
 });
 
-test.each(["src/lock/lock.ts", "pages/read.md"] as const)(
+test.each(["src/claims/locks/lock.ts", "pages/read.md"] as const)(
   "an edit of %s stops the gate, and the interrupted file counts for neither version",
   async (path) => {
     const { write, accept, finish } = await waitingRun();
@@ -104,7 +104,7 @@ test("an edit of a page that no test reads neither stops the gate nor voids its 
   expect(await finish()).toEqual([0, ""]);
   await write("README.md", "third");
   expect(await outputOf("gate", "--status")).toMatch(/\nthe gate has passed in [\d.]+ min\n$/);
-  await write("src/lock/lock.ts");
+  await write("src/claims/locks/lock.ts");
   expect(await outputOf("gate", "--status")).toMatch(/still to run: only\n0 tests passed.*\n$/);
 });
 
@@ -116,7 +116,7 @@ test.each([
   ["bench/cluster.ts", "is due: bench/cluster.ts"],
   ["pages/named.md", "is due: pages/named.md"],
   ["src/spill/DESIGN.md", "is not due"],
-  ["src/lock/lock.ts", "is not due"],
+  ["src/claims/locks/lock.ts", "is not due"],
   ["test/kit/wait.ts", "is not due"],
 ])("after a change of %s, a part that depends on src/spill %s", async (path, verdict) => {
   const { write, outputOf } = await repository();
@@ -137,7 +137,7 @@ test("a due part's result lasts until its own inputs change, and --base counts f
   const { write, commit, accept, outputOf } = await repository();
   await write("src/spill/spill.ts");
   expect(await outputOf("due")).toContain("\npassed: bulk ");
-  await write("src/lock/lock.ts");
+  await write("src/claims/locks/lock.ts");
   expect(await accept("due", "--status")).toEqual([0, ""]);
   await write("src/spill/spill.ts", "// changed again");
   expect(await accept("due", "--status")).toEqual([1, ""]);

@@ -19,7 +19,7 @@ async function repository() {
   const write = (path: string) => Bun.write(join(folder, path), `// ${path}`);
   for (const file of allTestFiles()) await Bun.write(join(folder, file), "");
   await $`cp -r --parents scripts test/plan test/change-rules.ts ${folder}`.cwd(root);
-  await write("src/lock/moved.ts");
+  await write("src/claims/locks/moved.ts");
   await git("init", "-b", "main");
   await git("add", ".");
   await git("commit", "-m", "base");
@@ -42,7 +42,7 @@ test("a branch's change has its commits, both paths of a moved file, and new fil
   await git("commit", "-m", "move");
   await write("clients/go/new file.go");
   const { exitCode, output } = await verify("--list");
-  expect(output).toContain(": src/lock/moved.ts, src/topics/moved.ts, clients/go/new file.go\n");
+  expect(output).toContain(": src/claims/locks/moved.ts, src/topics/moved.ts, clients/go/new file.go\n");
   expect(output).toMatch(
     /== chosen\n.* go, .*\n {2}all quick tests\n(.*\n)* {2}test\/process\/ .*\blocks,/,
   );

@@ -3,7 +3,10 @@ import { usageError } from "../errors.ts";
 import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
 import { alarmPoliciesOf } from "../portable/actors/alarm-policies.ts";
-import { MAX_ALARM_TIMEOUT_MS, MAX_CONCURRENT_ALARMS } from "../portable/actors/checked-key-state.ts";
+import {
+  MAX_ALARM_TIMEOUT_MS,
+  MAX_CONCURRENT_ALARMS,
+} from "../portable/actors/checked-key-state.ts";
 
 /** A process's handlers of states, as it has named them in `Attach`. */
 export class ProcessStateHandlers {

@@ -122,7 +122,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "portable/actors/queued-call.ts": "checks a message that it has just encoded",
   "portable/values/state-json.ts": "steps.test.ts",
   "sidecar/step-json.ts": "steps.test.ts",
-  "actors/steps/call-records.ts": "finds the first line of a reply, and leaves any other reply whole",
+  "actors/steps/call-records.ts":
+    "finds the first line of a reply, and leaves any other reply whole",
   "actors/steps/canonical-json.ts": "canonical-json.test.ts",
   "actors/inbox/admin/listed-call.ts": "cursors.test.ts",
   "store/postgres/inbox/inbox-ddl.ts":

@@ -1,5 +1,9 @@
 import { expect } from "bun:test";
-import { formatNamedAlarms, parseAlarm, parseNamedAlarms } from "../../src/actors/alarms/stored-alarm.ts";
+import {
+  formatNamedAlarms,
+  parseAlarm,
+  parseNamedAlarms,
+} from "../../src/actors/alarms/stored-alarm.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";
 import { rounds, test } from "./kit/rounds.ts";
 

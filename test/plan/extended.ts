@@ -513,7 +513,10 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   scale: {
     files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: [...inSource("actors/workers members owners peers store/postgres/connection"), CPU_LIMIT],
+    dependsOn: [
+      ...inSource("actors/workers members owners peers store/postgres/connection"),
+      CPU_LIMIT,
+    ],
     lanes: 1,
     needs: [...CLUSTER_NEEDS, "haproxy"],
     isLong: true,

@@ -10,7 +10,13 @@ import { MAX_NAMED_ALARMS } from "../../portable/actors/alarm-policies.ts";
 import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { alarmToWire, listedAlarmOf } from "../alarms/listed-alarm.ts";
-import { alarmChangeOf, alarmOf, alarmsOf, describeAlarm, PLAIN_ALARM } from "../alarms/key-alarms.ts";
+import {
+  alarmChangeOf,
+  alarmOf,
+  alarmsOf,
+  describeAlarm,
+  PLAIN_ALARM,
+} from "../alarms/key-alarms.ts";
 import { retriedAlarm, type StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, KeyRows } from "../steps/stored-keys.ts";
 

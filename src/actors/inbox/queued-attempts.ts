@@ -9,7 +9,11 @@ import type { CallProgress, InboxStore } from "../../store/inbox-ports.ts";
 import type { AlarmAttemptsOptions } from "../alarms/attempts/alarm-attempts.ts";
 import { maxCrashPauseMs } from "../alarms/attempts/alarm-retries.ts";
 import { queuedShareOf } from "../alarms/attempts/alarm-slots.ts";
-import { type AttemptEnd, AttemptRunner, type EndedAttempt } from "../alarms/attempts/attempt-runner.ts";
+import {
+  type AttemptEnd,
+  AttemptRunner,
+  type EndedAttempt,
+} from "../alarms/attempts/attempt-runner.ts";
 import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
 import { namedAlarmTimesOf } from "../alarms/key-alarms.ts";
 import { declaredAlarmsOf, keyChangeOf, stateForStep } from "../steps/key-change.ts";

@@ -12,7 +12,12 @@ import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
 import { alarmOf, namedAlarmTimesOf, PLAIN_ALARM } from "../alarms/key-alarms.ts";
 import { declaredAlarmsOf, keyChangeOf, stateForStep } from "./key-change.ts";
 import type { StateVersions } from "./state-versions.ts";
-import { directWriteError, isRelayed, keyMovedError, noResultError } from "../../owners/step-errors.ts";
+import {
+  directWriteError,
+  isRelayed,
+  keyMovedError,
+  noResultError,
+} from "../../owners/step-errors.ts";
 import type { StepEnd, StepMetrics } from "./step-metrics.ts";
 import { runInSpan, type TracedRunner } from "./step-spans.ts";
 import type { StoredAlarm } from "../alarms/stored-alarm.ts";

@@ -1,6 +1,10 @@
 import type { StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";
-import { newerStateError, VERSION_FIELD, versionOfState } from "../../portable/actors/state-version.ts";
+import {
+  newerStateError,
+  VERSION_FIELD,
+  versionOfState,
+} from "../../portable/actors/state-version.ts";
 
 /** Keeps each state from handlers of an older version, which would drop or misread its fields. */
 export class StateVersions {

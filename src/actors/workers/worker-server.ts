@@ -11,7 +11,13 @@ import { type ForwardWorkerStream, WorkerService } from "../../gen/hedgerow/v1/w
 import { DRAIN_MS } from "../../messaging/service-bounds.ts";
 import type { Family } from "../../observe/families.ts";
 import { withoutForeignParts } from "../../rpc/foreign-parts.ts";
-import { type PeerRoute, type Peers, serve, serveStream, type StreamRoute } from "../../rpc/port.ts";
+import {
+  type PeerRoute,
+  type Peers,
+  serve,
+  serveStream,
+  type StreamRoute,
+} from "../../rpc/port.ts";
 import { anySignal, onAbort } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Runtime } from "../../runtime/runtime.ts";

@@ -6,7 +6,12 @@ import { leaseTiming } from "../../lease/timing.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
 import type { LockRow } from "../../store/ports.ts";
-import { holderOf, leaseLeftMs, type LockHolder, revokedWriterOf } from "../../lease/lock-holder.ts";
+import {
+  holderOf,
+  leaseLeftMs,
+  type LockHolder,
+  revokedWriterOf,
+} from "../../lease/lock-holder.ts";
 import type { LocksOptions } from "./locks-options.ts";
 
 export interface RevokedLock {

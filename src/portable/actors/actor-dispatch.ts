@@ -10,7 +10,12 @@ import {
   UNKNOWN_METHOD,
 } from "../values/actor-arguments.ts";
 import type { StateMessageHandler } from "./checked-key-state.ts";
-import { checkIntegers, faithfulJson, type JsonFields, parseJsonObject } from "../values/faithful-json.ts";
+import {
+  checkIntegers,
+  faithfulJson,
+  type JsonFields,
+  parseJsonObject,
+} from "../values/faithful-json.ts";
 import type { FieldWarnings } from "../values/field-warnings.ts";
 import { CALL_LEVELS, isTooDeep, TOO_DEEP } from "../values/json-depth.ts";
 import type { LostFields } from "../values/replaced-objects.ts";

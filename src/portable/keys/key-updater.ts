@@ -1,7 +1,13 @@
 import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
 import { requireTtl } from "../../api/checks/keys.ts";
 import type { Cluster } from "../../api/cluster.ts";
-import type { Lifetime, LogEntry, UpdateOptions, UpdateResult, ValueChange } from "../../api/keys.ts";
+import type {
+  Lifetime,
+  LogEntry,
+  UpdateOptions,
+  UpdateResult,
+  ValueChange,
+} from "../../api/keys.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";

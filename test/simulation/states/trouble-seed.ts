@@ -1,5 +1,9 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import { ALARM_ROWS, parseAlarm, type StoredAlarm } from "../../../src/actors/alarms/stored-alarm.ts";
+import {
+  ALARM_ROWS,
+  parseAlarm,
+  type StoredAlarm,
+} from "../../../src/actors/alarms/stored-alarm.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { Story } from "../scenarios/world.ts";
 import { Balancer } from "../workers/balancer.ts";

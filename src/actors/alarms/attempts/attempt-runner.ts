@@ -12,7 +12,12 @@ import { anySignal, onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { Outages } from "./outages.ts";
 import type { StateVersions } from "../../steps/state-versions.ts";
-import { isRelayed, keyMovedError, LoneCrashError, unendedMessageOf } from "../../../owners/step-errors.ts";
+import {
+  isRelayed,
+  keyMovedError,
+  LoneCrashError,
+  unendedMessageOf,
+} from "../../../owners/step-errors.ts";
 import { runInSpan, type TracedRunner } from "../../steps/step-spans.ts";
 
 /** For each kind of attempt: its handler's name in the log, and the advice for work that outlasts the timeout. */

@@ -42,7 +42,9 @@ test("a branch's change has its commits, both paths of a moved file, and new fil
   await git("commit", "-m", "move");
   await write("clients/go/new file.go");
   const { exitCode, output } = await verify("--list");
-  expect(output).toContain(": src/claims/locks/moved.ts, src/topics/moved.ts, clients/go/new file.go\n");
+  expect(output).toContain(
+    ": src/claims/locks/moved.ts, src/topics/moved.ts, clients/go/new file.go\n",
+  );
   expect(output).toMatch(
     /== chosen\n.* go, .*\n {2}all quick tests\n(.*\n)* {2}test\/process\/ .*\blocks,/,
   );

@@ -3,7 +3,10 @@ import type { StepRunner } from "../../../../src/api/step-runner.ts";
 import { PacedHandlers } from "../../../../src/node/handlers/paced-handlers.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
-import { AlarmCalls, type StoredAttempt } from "../../../../src/actors/alarms/attempts/alarm-calls.ts";
+import {
+  AlarmCalls,
+  type StoredAttempt,
+} from "../../../../src/actors/alarms/attempts/alarm-calls.ts";
 import { Outages } from "../../../../src/actors/alarms/attempts/outages.ts";
 import { StateVersions } from "../../../../src/actors/steps/state-versions.ts";
 

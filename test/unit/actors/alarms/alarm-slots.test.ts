@@ -1,7 +1,11 @@
 import { expect, test } from "bun:test";
 import type { StepRunner } from "../../../../src/api/step-runner.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
-import { AlarmSlots, queuedShareOf, type SlotTurn } from "../../../../src/actors/alarms/attempts/alarm-slots.ts";
+import {
+  AlarmSlots,
+  queuedShareOf,
+  type SlotTurn,
+} from "../../../../src/actors/alarms/attempts/alarm-slots.ts";
 
 const SEVERAL = () => ["a/", "b/"];
 

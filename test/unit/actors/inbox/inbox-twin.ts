@@ -7,7 +7,11 @@ import { Drainer } from "../../../../src/actors/inbox/drainer.ts";
 import { DrainerLink } from "../../../../src/actors/inbox/drainer-link.ts";
 import { KeyRunner } from "../../../../src/actors/inbox/key-runner.ts";
 import { type KeyRequest, SILENCE_MS } from "../../../../src/actors/inbox/named-keys.ts";
-import { causeOf, PROBE_EVERY_MS, RestingCalls } from "../../../../src/actors/inbox/resting-calls.ts";
+import {
+  causeOf,
+  PROBE_EVERY_MS,
+  RestingCalls,
+} from "../../../../src/actors/inbox/resting-calls.ts";
 import type { InboxStore } from "../../../../src/store/inbox-ports.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";

@@ -1,7 +1,14 @@
 import { expect, test } from "bun:test";
-import type { LockNextRequest, LockTurnRequest } from "../../../../src/gen/hedgerow/v1/claims_pb.ts";
+import type {
+  LockNextRequest,
+  LockTurnRequest,
+} from "../../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { LeaderDirectory } from "../../../../src/leader/directory.ts";
-import { HANDOVER_MS, LockQueueServer, REFRESH_MS } from "../../../../src/claims/locks/lock-queue-server.ts";
+import {
+  HANDOVER_MS,
+  LockQueueServer,
+  REFRESH_MS,
+} from "../../../../src/claims/locks/lock-queue-server.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import type { Peers } from "../../../../src/rpc/port.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";

@@ -2,7 +2,11 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { SemaphoreState } from "../../../../src/claims/permits/leader/state.ts";
 import type { AcquireOutcome, Permit, PermitChange } from "../../../../src/store/ports.ts";
-import { decodeRows, planPermitChange, semaphoreRows } from "../../../../src/store/semaphore-rows.ts";
+import {
+  decodeRows,
+  planPermitChange,
+  semaphoreRows,
+} from "../../../../src/store/semaphore-rows.ts";
 
 const LIMIT = 2;
 const OWNERS = ["a", "b", "c", "d", "e"] as const;

@@ -1,6 +1,9 @@
 import { beforeEach, expect, test } from "bun:test";
 import type { PermitRef } from "../../../../src/claims/permits/leader/permit-queue.ts";
-import { WaiterRegistry, type PollResult } from "../../../../src/claims/permits/leader/waiter-registry.ts";
+import {
+  WaiterRegistry,
+  type PollResult,
+} from "../../../../src/claims/permits/leader/waiter-registry.ts";
 import { permitTiming } from "../../../../src/claims/permits/timing.ts";
 import { Machine } from "../../../simulation/world/machine.ts";
 import { Scheduler } from "../../../simulation/world/scheduler.ts";

@@ -1,6 +1,10 @@
 import type { KeyState, KeyStep } from "../../../../../src/api/key-states.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
-import { INBOX, type InboxDatabase, inboxDatabase } from "../../../../kit/postgres/inbox-database.ts";
+import {
+  INBOX,
+  type InboxDatabase,
+  inboxDatabase,
+} from "../../../../kit/postgres/inbox-database.ts";
 import type { PostgresServer } from "../../../../kit/postgres/server.ts";
 import { until } from "../../../../kit/wait.ts";
 import { startNode } from "../../../node/postgres/kit.ts";

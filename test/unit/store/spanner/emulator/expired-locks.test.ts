@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test";
-import { ExpiredLocks, type ExpiredLocksOptions } from "../../../../../src/claims/locks/expired-locks.ts";
+import {
+  ExpiredLocks,
+  type ExpiredLocksOptions,
+} from "../../../../../src/claims/locks/expired-locks.ts";
 import { systemClock } from "../../../../../src/runtime/system.ts";
 import type { Fence } from "../../../../../src/store/ports.ts";
 import { takeFence } from "../../../../contract/world.ts";

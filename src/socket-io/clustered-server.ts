@@ -152,9 +152,6 @@ export class ClusteredServer {
     const { requestId = "" } = data;
     this.namespaces.handle(message, (type, fields) => {
       this.#respond(sender, { nsp, type, data: { requestId, ...fields } });
-      // 0.10.0 counts the sender of a response too.
-      if (data.asksAll) return;
-      for (const notice of this.#noticesFor(nsp)) this.#topics.sendToAll("control", notice);
     });
   }
 

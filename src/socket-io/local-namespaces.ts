@@ -87,7 +87,7 @@ export class LocalNamespaces {
     const isRequest = data.requestId !== undefined;
     const adapter = this.#named(nsp).at(-1);
     if (adapter === undefined) {
-      if (data.asksAll) respond(MESSAGE_TYPE.noNamespace, {});
+      if (isRequest) respond(MESSAGE_TYPE.noNamespace, {});
       return;
     }
     const opts = decodeOptions(data.opts);

@@ -1,4 +1,4 @@
-// The messages between servers. The types up to 13 are those of Socket.IO's cluster adapter, which 0.10.0 extends.
+// The messages between servers. The types up to 13 are those of Socket.IO's cluster adapter.
 import type { BroadcastFlags, BroadcastOptions, Room } from "socket.io-adapter";
 import type { ErrorCode } from "../errors.ts";
 
@@ -39,7 +39,7 @@ export interface MessageData {
   /** Whether a disconnect also closes the sockets' connections. */
   readonly close?: boolean;
   readonly requestId?: string;
-  /** Whether servers without the namespace must respond too. 0.10.0 would take their responses for those that it awaits. */
+  /** True in each request, since a server of the last release otherwise responds only in its own namespaces. */
   readonly asksAll?: boolean;
   readonly sockets?: readonly object[];
   readonly clientCount?: number;

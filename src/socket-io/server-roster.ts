@@ -23,7 +23,7 @@ interface RosterEntry {
 
 /** The other servers that run, and the namespaces that they have. */
 export class ServerRoster {
-  /** The servers by namespace. Those of 0.10.0 are not under `WHOLE_SERVER`. */
+  /** The servers by namespace. */
   readonly #servers = new Map<string, Map<string, RosterEntry>>();
   readonly #rollCallEnded: ConditionVariable;
   /** null after the roll call. */
@@ -64,7 +64,7 @@ export class ServerRoster {
     this.#endRollCallAfter(MAX_ROLL_CALL_MS);
   }
 
-  /** Each message is a sign of life, since 0.10.0 sends no heartbeat soon after a request. */
+  /** Each message is a sign of life. */
   onMessage(server: string, { nsp, type }: ServerMessage): void {
     this.#onTopicHeard();
     const entry = this.#servers.get(nsp)?.get(server);

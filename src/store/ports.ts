@@ -557,13 +557,11 @@ export interface Permit {
   /** Whether the permit outlives the member's process, since its work runs elsewhere. */
   readonly detached: boolean;
   /**
-   * Lock name of the cluster whose leader manages the permit. Absent in rows of the older release 0.1.0 (3ca1cb9) and
+   * Lock name of the cluster whose leader manages the permit. Absent in stored data of 0.1.0, and in rows
    * of Go's hedge.
    */
   readonly cluster?: string;
-  /**
-   * Set if an operator has revoked the permit, which still counts towards the limit. Older releases ignore the field.
-   */
+  /** Set if an operator has revoked the permit, which still counts towards the limit. */
   readonly revoked?: true;
 }
 

@@ -32,7 +32,7 @@ interface Level {
  */
 export interface FolderFloors {
   /**
-   * The minimum floor of every folder. A leader of an older release erases without updating the folders, and does not
+   * The minimum floor of every folder. Stored data may be from a leader that erased without updating the folders, and did not
    * add its term to `terms`. After such a term any folder may have lost tombstones, so `base` rises to the global
    * floor.
    */

@@ -54,8 +54,8 @@ const SCANS_PER_HISTORY = 100;
  */
 const IDLE_MS = 600_000;
 /**
- * Milliseconds until a cursor tries again after the `TrimGate` has forbidden a deletion, as it does while a member runs
- * an older release.
+ * Milliseconds until a cursor tries again after the `TrimGate` has forbidden a deletion, as it does while a member has
+ * not confirmed the state prefixes.
  */
 const BLOCKED_MS = 30_000;
 /**

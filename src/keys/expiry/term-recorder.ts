@@ -3,8 +3,8 @@ import type { ExpiryTerm } from "./expiry-term.ts";
 import { FOLDER_FLOORS_KEY } from "./folder-floors.ts";
 
 // The folder floors are a row that says, for each folder of keys such as `app/`, up to which timestamp deleted keys
-// were erased. Leaders of older releases erase without updating that row. So each newer leader writes its fencing token
-// into the row, to show that its term does update the row.
+// were erased. Stored data may be from leaders that erased without updating that row. So each leader writes its fencing
+// token into the row, and readers, also those of the last release, trust only such terms.
 
 /**
  * While the row of the folder floors does not exist, the leader checks this often whether it is needed, in

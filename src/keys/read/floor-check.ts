@@ -7,7 +7,7 @@ import { floorOfPrefix, FOLDER_FLOORS_KEY, parseFolderFloors } from "../expiry/f
 import type { StoredLogOptions } from "../options.ts";
 import { cursorExpiredError } from "./cursor.ts";
 
-/** Milliseconds for which a reader waits for a new leader to record its term, and between its reads. An older release records no term. */
+/** Milliseconds for which a reader waits for a new leader to record its term, and between its reads. */
 const UNCOVERED_MS = { max: 3_000, pause: 200 } as const;
 
 export interface PrefixPosition {
@@ -52,7 +52,7 @@ export async function checkFolderFloor(
       throw cursorExpiredError(what, "keys that were deleted after the cursor have been erased");
     if (clock.now() >= giveUpAt) {
       const problem =
-        "deleted keys may have been erased by a leader of an older release, of this or another cluster";
+        "deleted keys may have been erased by a leader that has not recorded its term, of this or another cluster";
       throw cursorExpiredError(what, problem);
     }
     await sleep(clock, UNCOVERED_MS.pause, signal);

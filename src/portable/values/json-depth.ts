@@ -34,7 +34,7 @@ export function isTooDeep(text: string, outerLevels = 0): boolean {
   return false;
 }
 
-/** Whether a state is exempt from the limit: an older release has stored it with more levels, and its actor must go on. */
+/** Whether a state is exempt from the limit: the last release has stored it with more levels, and its actor must go on. */
 export function isDeepAlready(stored: string | null): boolean {
   return stored !== null && isTooDeep(stored);
 }

@@ -30,10 +30,10 @@ interface PageRow extends Row {
 }
 
 /**
- * The lease that leaders of older releases write when they free the lock of ephemeral keys. It says nothing about a
+ * Stored data may have this lease in a lock of ephemeral keys that a leader has freed. It says nothing about a
  * later holder that a promotion has lost.
  */
-const OLDER_EXPIRY_LEASE_MS = 1_000;
+const STORED_EXPIRY_LEASE_MS = 1_000;
 
 /**
  * Locks as rows of a table; rows without a token are settings and sessions. The cluster's own locks have separate
@@ -139,7 +139,7 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     /** Reads `limit` rows, however few are held, since renewals need the connection. Records no ages. */
     async listUnreleased(after, limit, options = {}) {
       const text = `SELECT * FROM (SELECT *, row_number() OVER (ORDER BY name) = $2::bigint AS is_last,
-          NOT released AND token > 0 AND (is_current OR lease_ms <> ${OLDER_EXPIRY_LEASE_MS}) AS is_listed
+          NOT released AND token > 0 AND (is_current OR lease_ms <> ${STORED_EXPIRY_LEASE_MS}) AS is_listed
           FROM (${columns} WHERE name > $1 AND CASE WHEN ${isUsers} THEN true ELSE false END
             ORDER BY name LIMIT (SELECT $2::bigint)) AS page) AS marked
         WHERE is_listed OR is_last ORDER BY name`;

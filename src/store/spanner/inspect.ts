@@ -219,7 +219,7 @@ function* compareTable(wanted: Table, found: readonly SchemaObject[]): Generator
 
 /**
  * Recognizes the lock table of spindle v3, whose renewals advance `token`. Hedgerow would take its rows for released, and
- * it would take Hedgerow's for expired. Only `owner` decides, since an older release may have added the other columns.
+ * it would take Hedgerow's for expired. Only `owner` decides, since stored tables may have got the other columns from `schema apply`.
  */
 function spindleV3Problem(columns: readonly SchemaObject[]): string | null {
   const found = columns.find(({ column }) => same(column ?? "", "owner"));

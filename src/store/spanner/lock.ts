@@ -25,7 +25,7 @@ import {
   update,
 } from "./values.ts";
 
-/** Lease in milliseconds to assume if no marker has one, as for the older release 0.1.0 (3ca1cb9) and Go's hedge. */
+/** Lease in milliseconds to assume if no marker has one, as in stored data of 0.1.0 and for Go's hedge. */
 const ASSUMED_LEASE_MS = 30_000;
 
 const IS_USERS = `(NOT STARTS_WITH(name, '${OWN_ROW_PREFIX}') OR STARTS_WITH(name, '${ESCAPED_ROW_PREFIX}'))`;

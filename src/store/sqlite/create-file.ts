@@ -52,7 +52,7 @@ const OTHER_FORMS: readonly (readonly [form: RegExp, fix: string])[] = [
 
 /**
  * The fix for an invalid path of a file that does not exist yet; null if the path is valid. Existing files are not
- * checked, since those of the older release 0.1.0 (3ca1cb9) may have any name.
+ * checked, since stored data of 0.1.0 may have any name.
  */
 export function newPathProblem(path: string): string | null {
   return OTHER_FORMS.find(([form]) => form.test(path))?.[1] ?? null;

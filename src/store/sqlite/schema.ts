@@ -8,7 +8,7 @@ import { fileError } from "./errors.ts";
 
 /** "HDGR" in the header of each of Hedgerow's files. */
 const APPLICATION_ID = 0x48444752;
-/** Raised when an older release cannot work with the tables any more. */
+/** Raised when the last release cannot work with the tables any more. */
 const SCHEMA_VERSION = 1;
 
 /** Table of values that outlive the rows of the other tables. */

@@ -89,7 +89,7 @@ func (c *Codec[T]) Initial() string { return c.initial }
 // Encode returns a state's JSON, which is an object. It fails if decoding that JSON would not restore the state.
 func (c *Codec[T]) Encode(state *T) (string, error) { return c.encodeAfter("", state) }
 
-// encodeAfter is Encode for a state that replaces the JSON before. If an older release has stored that with more levels
+// encodeAfter is Encode for a state that replaces the JSON before. If the last release has stored that with more levels
 // than the limit, its actor must go on, so only the decoder's own limit applies.
 func (c *Codec[T]) encodeAfter(before string, state *T) (string, error) {
 	text, err := c.marshal(state)

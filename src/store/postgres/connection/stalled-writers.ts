@@ -8,12 +8,10 @@ import type { Tables } from "../schema/tables.ts";
 
 /** Minimum age of a stalled statement, in milliseconds. A healthy one may wait for the rest of a packet. */
 const STALLED_MS = 200;
-/** A text near the start of each write of the older release 0.1.0 (104a0bd9), whose statements have no tag. */
-const UNTAGGED_WRITE = "current_setting('synchronous_commit') IN ('on', 'remote_apply')";
 
 const IS_STALLED = `state = 'active' AND wait_event_type = 'Client'
   AND query_start NOT BETWEEN clock_timestamp() - interval '${STALLED_MS} ms' AND clock_timestamp()
-  AND (starts_with(query, '/* hedgerow:') OR strpos(query, $1) > 0)`;
+  AND starts_with(query, '/* hedgerow:')`;
 /** The server hides what another login's backend does. Such a backend may be stalled unless it waits for a lock itself. */
 const MAY_BE_STALLED = `state IS NULL AND ${HAS_NODES_NAME} AND pg_blocking_pids(pid) = '{}'`;
 /** The server's own rule. A backend that it refuses to end would fail the statement, and so save the other backends. */
@@ -45,7 +43,7 @@ export async function endStalledWriters(
   const oids = [lock, lastTokens, keys].map((table) => `to_regclass(${quoteText(table)})::oid`);
   const text = asLogin(END_STALLED, `quote_ident(current_user) AS role, ARRAY[${oids}] AS tables`);
   const writers = await lane
-    .read<SuspectedWriter>("end stalled writers", options, text, [UNTAGGED_WRITE])
+    .read<SuspectedWriter>("end stalled writers", options, text, [])
     .catch((error: unknown) => {
       // The caller reports its own timeout. If the server denies these functions, the backend stays until its TCP timeout.
       if (!isDenied(error) && !HedgerowError.is(error, "unavailable")) throw error;

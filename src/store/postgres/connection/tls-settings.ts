@@ -60,7 +60,7 @@ export function serverChecks(parameters: UrlParameters): ServerChecks {
   }
   if (sslrootcert === "system" || /^(disable|verify)/.test(sslmode))
     return { sslmode, sslrootcert };
-  // Bun would also check the name, unlike psql. With the variable, older releases start though the name is another.
+  // Bun would also check the name, unlike psql. With the variable, the last release starts though the name is another.
   return { sslmode: bunSkipsCertificateChecks() ? "verify-ca" : sslmode, sslrootcert };
 }
 

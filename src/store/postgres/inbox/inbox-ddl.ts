@@ -224,7 +224,7 @@ export function queueFunctionStatement(tables: Tables, prefix: string, sqlName: 
   return createStatement(tables, prefix, part(1), part(2));
 }
 
-/** Does for the sequence what a call of a function does. Calls of 0.10.0's functions, and an operator's retries, rely on it. */
+/** Does for the sequence what a call of a function does. Functions that 0.10.0 has stored, and an operator's retries, rely on it. */
 export function advanceSequenceStatement({ inbox }: Tables): string {
   return `DO $hedgerow$ DECLARE inbox text := ${quoteText(inbox)}; BEGIN ${ADVANCE_NOW}; END $hedgerow$`;
 }

@@ -12,7 +12,7 @@ const MAX_POLLED_ROWS = 100_000;
 const MAX_TRANSACTION_ROWS = 10_000;
 /** A transaction with more calls is large. */
 const SMALL_TRANSACTION_ROWS = 16;
-/** The `due_at` of a resting call. A node of 0.10.0 takes such a call as due. */
+/** The `due_at` of a resting call. */
 const RESTING = "'epoch'::timestamptz";
 
 const msBetween = (from: string, to: string): string =>

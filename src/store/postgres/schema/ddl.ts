@@ -191,7 +191,7 @@ function orderSteps(tables: Tables): string[] {
   const isBuilding = `an index of ${tables.logName} is being built: run this statement again afterwards, unless a node or hedgerow schema apply builds it`;
   const isTooLarge = `${tables.logName} is too large to migrate in a transaction: run hedgerow schema apply, or the statement of the hint and then this one again`;
   return [
-    `-- No node of an older release has used new tables.
+    `-- New tables have no stored data of log format 1.
 IF ${quoteText(tables.lock)}::regclass = ANY (created) AND ${log} = ANY (created) THEN
   INSERT INTO ${tables.lock} (name, token, heartbeat, timeline, lease_ms, writer)
     VALUES ('${settingRow(LOG_FORMAT_SETTING)}', 0, 0, '', 0, '${NEW_TABLES_FORMAT}') ON CONFLICT DO NOTHING;

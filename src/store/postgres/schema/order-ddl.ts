@@ -22,7 +22,7 @@ const MAX_TICKS = 10_000;
 const STAMPED = "limit=";
 /** Maximum milliseconds for which the holder of the table's lock waits for a row. */
 const ROW_WAIT_MS = 50;
-/** Like ROW_WAIT_MS, for writers of older releases, which set no limit and do not retry their writes. */
+/** Like ROW_WAIT_MS, for the writers that the trigger stamps, which set no limit and may not retry. */
 const DEFAULT_ROW_WAIT_MS = 1_000;
 /** Maximum milliseconds for which a change of the schema waits for a lock, and so delays writes. */
 export const TABLE_WAIT_MS = 100;
@@ -160,7 +160,7 @@ END $body$`;
 }
 
 /**
- * Like `tickFunction`, for each row of a writer that does not know the order, such as an older release. Only the
+ * Like `tickFunction`, for each row of a writer that does not know the order, such as an operator's SQL. Only the
  * trigger can call it.
  */
 function stampFunction({ stamp }: LogTables): string {

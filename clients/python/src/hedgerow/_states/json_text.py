@@ -78,7 +78,7 @@ def parse_object(text: str) -> dict[str, Any]:
 def text_of(tree: object, stored: str | None = None) -> str:
     """Returns the tree's JSON. Raises `MisfitError` for a value that JSON or UTF-8 cannot hold, or that is too deep.
 
-    `stored` is the state that the tree replaces. If an older release has stored it with more levels, its actor must go
+    `stored` is the state that the tree replaces. If the last release has stored it with more levels, its actor must go
     on, so the limit does not apply.
     """
     try:

@@ -1,6 +1,6 @@
 // One counter as an actor on workers and on sidecars, and as a virtual object of Restate. All commits are synced, all services
 // run on one version of Node, and the same code calls them. A round fails unless each counter has replied with each number once.
-import { RELEASE_30618175 } from "../../../test/kit/released.ts";
+import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import type { Benchmark, Case, Contender, Metric, Running } from "../../harness/harness.ts";
 import { Histogram } from "../../harness/histogram.ts";
 import { closedLoop } from "../../harness/load.ts";
@@ -14,7 +14,7 @@ const WORKERS = "workers";
 const BY_CONNECTIONS = "workers, balanced connections";
 const BY_REQUESTS = "workers, balanced requests";
 const SIDECARS = "sidecars";
-const OLDER = "sidecars of 0.10.0";
+const RELEASED = "sidecars of 0.11.0";
 const RESTATE = "Restate";
 /** Under full load a node compiles its code for about this long, and needs up to twice the CPU time meanwhile. */
 const WARM_UP_SECONDS = 10;
@@ -90,7 +90,7 @@ function hedgerow(name: string, options: HedgerowBedOptions, load: CounterLoad):
 function sidecars(nodes: number, load: CounterLoad): Contender[] {
   return [
     hedgerow(SIDECARS, { nodes, mode: "sidecars" }, load),
-    hedgerow(OLDER, { nodes, mode: "sidecars", release: RELEASE_30618175 }, load),
+    hedgerow(RELEASED, { nodes, mode: "sidecars", release: LAST_RELEASE }, load),
   ];
 }
 
@@ -105,7 +105,7 @@ function oneNodeCase(load: CounterLoad): Case {
       ...sidecars(1, load),
       { name: RESTATE, role: "peer", start: async () => prepare(await startRestate(), load) },
     ],
-    targets: [atLeastOf(WORKERS, 0.9, SIDECARS), atLeastOf(SIDECARS, 0.95, OLDER)],
+    targets: [atLeastOf(WORKERS, 0.9, SIDECARS), atLeastOf(SIDECARS, 0.95, RELEASED)],
   };
 }
 
@@ -122,7 +122,7 @@ function threeNodesCase(load: CounterLoad): Case {
     ],
     targets: [
       ...[BY_CONNECTIONS, BY_REQUESTS].map((name) => atMostTimes(name, 1.5, SIDECARS, "cpuUs")),
-      atLeastOf(SIDECARS, 0.95, OLDER),
+      atLeastOf(SIDECARS, 0.95, RELEASED),
     ],
   };
 }

@@ -2,7 +2,7 @@
 // nodes and client with a full token. The nodes do the checks, so Go and Node are enough.
 import { join } from "node:path";
 import { createClient } from "../../../src/client/index.ts";
-import { RELEASE_32E72245 } from "../../../test/kit/released.ts";
+import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import type { Job } from "../../contenders/client-work.ts";
 import type { Case, Contender } from "../../harness/harness.ts";
 import { THROUGHPUT } from "../../harness/pair.ts";
@@ -73,13 +73,13 @@ function contendersOf(
   const today = (line: string) => async () =>
     start(line, repository, await buildBinary(repository));
   const released = async () => {
-    const root = await buildRelease(RELEASE_32E72245);
+    const root = await buildRelease(LAST_RELEASE);
     return await start(FULL_LINE, root, join(root, "dist/hedgerow"));
   };
   return [
     { name: SCOPED, role: "ours", start: today(SCOPED_LINE) },
     { name: FULL, role: "ours", start: today(FULL_LINE) },
-    { name: RELEASE_32E72245.name, role: "peer", isOptional: true, start: released },
+    { name: LAST_RELEASE.name, role: "peer", isOptional: true, start: released },
   ];
 }
 
@@ -92,7 +92,7 @@ export function tokenCases(startStore: StartStore): Case[] {
       startsTogether: true,
       baseline: FULL,
       contenders: contendersOf(build, load, startStore),
-      targets: [atLeastOf(SCOPED, 0.953, FULL), atLeastOf(FULL, 0.97, RELEASE_32E72245.name)],
+      targets: [atLeastOf(SCOPED, 0.953, FULL), atLeastOf(FULL, 0.97, LAST_RELEASE.name)],
     })),
   );
 }

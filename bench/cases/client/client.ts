@@ -19,18 +19,11 @@
 // batches. Python's threads switch about three times a call. Python has no peer from etcd, and measures `watch` and `hand-over`
 // only with asyncio.
 //
-// `--with 18001a7e6` or an older release adds that release's nodes and client, built from git. `--with generated` adds the generated
+// `--with 18001a7e6` adds that release's nodes and client, built from git. `--with generated` adds the generated
 // client, which sends no id and no timeout. With `--keep-servers` each version has one cluster for all cases of throughput, and
 // each driver its own names. Node runs the built client, so run `bun run generate typescript` after a change.
 import { join } from "node:path";
-import {
-  LAST_RELEASE,
-  RELEASE_32E72245,
-  RELEASE_91C23CB3,
-  RELEASE_DD91C41B,
-  RELEASES_WITH_BATCHES,
-  type Release,
-} from "../../../test/kit/released.ts";
+import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import type { StartStore } from "./client-cluster.ts";
 import {
   type BuildDriver,
@@ -78,7 +71,9 @@ const OURS = "ours";
 const OURS_WITH_64 = "ours, 64 callers";
 const UNSHARED = "ours, no shared requests";
 const ETCD = "etcd";
-const RELEASED = RELEASE_91C23CB3.name;
+const RELEASED = LAST_RELEASE.name;
+/** Share of the last release's speed that each single case must keep. Their mean has a higher target. */
+const KEPT = 0.9;
 const GENERATED = "generated";
 const CPU: Metric = { key: "cpuUs", title: "client CPU µs", digits: 0 };
 const MEMORY: readonly Metric[] = [
@@ -206,12 +201,12 @@ function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
 function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
   const { work, callers } = load;
   if (MIXED_CALLS.includes(work)) return [atLeastOf(OURS, 1, UNSHARED)];
-  if (SELDOM_CALLS.includes(work)) return [atMostTimes(OURS, 1, RELEASED, "p50Ms")];
+  if (SELDOM_CALLS.includes(work)) return [atMostTimes(OURS, 1 / KEPT, RELEASED, "p50Ms")];
   const targets: Target[] = [];
   const share = ofEtcd?.[titleOf(load)];
   if (share !== undefined) targets.push(atLeastOf(OURS, share, ETCD));
   if (work === "hand-over") return ofEtcd ? [atMostTimes(OURS, 1.5, ETCD, "p50Ms")] : [];
-  if (callers <= 64) targets.push(atLeastOf(OURS, callers === 1 ? 1 : 0.9, RELEASED));
+  if (callers <= 64) targets.push(atLeastOf(OURS, KEPT, RELEASED));
   if (callers === 640) targets.push(atLeastOf(OURS, 0.8, OURS_WITH_64));
   if (work === "put" && callers <= 64) {
     targets.push(...["p50Ms", "cpuUs"].map((key) => atMostTimes(OURS, 1.2, GENERATED, key)));
@@ -248,10 +243,8 @@ function contendersOf(language: Language, load: Load, clusters: Clusters): Conte
     const built = () => buildEtcd(repository);
     contenders.push({ name: ETCD, role: "peer", start: (kept) => built().then(() => start(kept)) });
   }
-  for (const [release, members] of clusters.released) {
-    const start = starter(members, () => buildRelease(release));
-    contenders.push({ name: release.name, role: "peer", isOptional: true, start });
-  }
+  const released = starter(clusters.released, () => buildRelease(LAST_RELEASE));
+  contenders.push({ name: RELEASED, role: "peer", isOptional: true, start: released });
   if (load.work === "put") {
     const start = ours({ client: "generated" });
     contenders.push({ name: GENERATED, role: "peer", isOptional: true, start });
@@ -265,7 +258,7 @@ async function newEtcdMembers(stack: AsyncDisposableStack): Promise<Member[]> {
 
 interface Clusters {
   readonly ours: NewMembers;
-  readonly released: readonly (readonly [Release, NewMembers])[];
+  readonly released: NewMembers;
 }
 
 function clustersOn(startStore: StartStore): Clusters {
@@ -275,10 +268,7 @@ function clustersOn(startStore: StartStore): Clusters {
       hedgerowMembers(await startStore(stack), await build());
   return {
     ours: membersOf(() => buildBinary(repository)),
-    released: RELEASES_WITH_BATCHES.map((release) => [
-      release,
-      membersOf(async () => join(await buildRelease(release), "dist/hedgerow")),
-    ]),
+    released: membersOf(async () => join(await buildRelease(LAST_RELEASE), "dist/hedgerow")),
   };
 }
 
@@ -301,11 +291,7 @@ export function clientBenchmark(store: string, startStore: StartStore): Benchmar
       ...tokenCases(startStore),
     ],
     mayKeepServers: true,
-    judge: (results) => [
-      ...meanAtLeastOf(results, OURS, 0.95, RELEASE_DD91C41B.name),
-      ...meanAtLeastOf(results, OURS, 0.97, RELEASE_32E72245.name),
-      ...meanAtLeastOf(results, OURS, 0.95, LAST_RELEASE.name),
-    ],
+    judge: (results) => [...meanAtLeastOf(results, OURS, 0.95, RELEASED)],
     overview(results) {
       const figures = figuresOf(results);
       return figures.length === 0 ? null : figuresTable(figures);

@@ -1,5 +1,5 @@
-// Queued calls beside those of 0.10.0, beside direct calls with an id, and beside graphile-worker. Each contender has its own PostgreSQL.
-import { RELEASE_30618175 } from "../../../test/kit/released.ts";
+// Queued calls beside those of 0.11.0, beside direct calls with an id, and beside graphile-worker. Each contender has its own PostgreSQL.
+import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import type { Case, Contender, Sample, Target } from "../../harness/harness.ts";
 import { atLeastOf, atMost, atMostTimes, timesAsFast } from "../../harness/targets.ts";
 import { forEachConcurrently, quantileOf } from "../postgres/state-cluster.ts";
@@ -9,7 +9,7 @@ import { GraphileCounters } from "./graphile-counters.ts";
 
 const QUEUED = "queued";
 const DIRECT = "direct, with an id";
-const OLDER = "queued, on 0.10.0";
+const RELEASED = "queued, on 0.11.0";
 /** Share of that release's speed that queued calls must keep. */
 const KEPT = 0.95;
 const KEYS = 1_000;
@@ -61,7 +61,7 @@ function directCaller(counters: ActorCounters): Caller {
 
 const CALLERS = {
   [QUEUED]: async () => queueingCaller(await ActorCounters.start()),
-  [OLDER]: async () => queueingCaller(await ActorCounters.start({ release: RELEASE_30618175 })),
+  [RELEASED]: async () => queueingCaller(await ActorCounters.start({ release: LAST_RELEASE })),
   [DIRECT]: async () => directCaller(await ActorCounters.start()),
   "graphile-worker": async () => queueingCaller(await GraphileCounters.start({ isOrdered: false })),
   "graphile-worker, a queue for each key": async () =>
@@ -99,7 +99,7 @@ function throughputCase(callers: number): Case {
     startsTogether: true,
     baseline: DIRECT,
     contenders: contendersOf(measure),
-    targets: [atLeastOf(QUEUED, 1, DIRECT), atLeastOf(QUEUED, KEPT, OLDER)],
+    targets: [atLeastOf(QUEUED, 1, DIRECT), atLeastOf(QUEUED, KEPT, RELEASED)],
   };
 }
 
@@ -119,7 +119,7 @@ function latencyCase(title: string, timeCalls: TimeCalls, target: Target): Case 
     startsTogether: true,
     baseline: DIRECT,
     contenders: contendersOf(measure),
-    targets: [target, timesAsFast(QUEUED, KEPT, OLDER, "p50Ms")],
+    targets: [target, timesAsFast(QUEUED, KEPT, RELEASED, "p50Ms")],
   };
 }
 

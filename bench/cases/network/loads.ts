@@ -1,5 +1,5 @@
 // Throughput and latency under load, with a delay on each hop.
-import { LAST_RELEASE, RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
+import { LAST_RELEASE, LAST_RELEASE, type Release } from "../../../test/kit/released.ts";
 import type { WorkName } from "../../contenders/client-work.ts";
 import type { NetworkWork } from "../../contenders/network-job.ts";
 import type { Case, Contender, Metric, Running } from "../../harness/harness.ts";
@@ -155,7 +155,7 @@ function randomPutsCase(language: string, build: BuildDriver): Case {
     contenders: [
       contenderOf("one client", "random put"),
       contenderOf("separate clients", "random put by clients"),
-      contenderOf(RELEASE_32E72245.name, "random put", RELEASE_32E72245),
+      contenderOf(LAST_RELEASE.name, "random put", LAST_RELEASE),
     ],
     targets: [atMostTimes("one client", 1.1, "separate clients", LATENCY.key)],
   };

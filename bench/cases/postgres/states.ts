@@ -6,7 +6,7 @@
 // - The recipe has no alarms, and reads from memory. A step checks that its state is the newest, and carries it to the service
 //   and back.
 // - Trimming begins a minute after the writes. `--case "500 keys" --rounds 1 --seconds 120` includes its cost.
-// - "neither feature" also runs the nodes and the Python client of 0.7.0. The ids of "a call with an id" are all new, and none
+// - "neither feature" also runs the nodes and the Python client of the last release. The ids of "a call with an id" are all new, and none
 //   expires during a run, so its figure lacks the cost of the expiry.
 // - `--with 18001a7e6` adds that release's nodes and Python client to the steps and alarms.
 // - Direct writes set the simultaneous alarms, so each owner must first read the state. `ALARMS_SCALE=0.01` sets fewer alarms.
@@ -14,7 +14,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import type { PostgresServer } from "../../../test/kit/postgres/server.ts";
-import { LAST_RELEASE, RELEASE_32E72245, type Release } from "../../../test/kit/released.ts";
+import { LAST_RELEASE, type Release } from "../../../test/kit/released.ts";
 import { buildBinary, buildRelease } from "../client/client-drivers.ts";
 import type { Benchmark, Case, Contender, Sample } from "../../harness/harness.ts";
 import { Histogram } from "../../harness/histogram.ts";
@@ -233,7 +233,7 @@ function featureCases(): Case[] {
     ),
     targets: [atLeastOf(name, RELEASE_SHARE, LAST_RELEASE.name)],
   });
-  const release = RELEASE_32E72245;
+  const release = LAST_RELEASE;
   const released = onCluster(release.name, "steps", (bed) => prepareSteps(bed, load), release);
   return [
     {

@@ -3,20 +3,19 @@ import { cp, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { $ } from "bun";
 import { installPythonClient } from "../kit/python.ts";
-import { type Release, RELEASES } from "../kit/released.ts";
+import { type Release, LAST_RELEASE } from "../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
 export const CLIENTS = ["TypeScript", "Go", "Python with threads", "Python with asyncio"] as const;
 export type ClientName = (typeof CLIENTS)[number];
 
-/** The release that `TEST_CLIENTS` names by its commit; undefined for today's clients. */
+/** The last release if `TEST_CLIENTS` names its commit; undefined for today's clients. */
 export function chosenRelease(): Release | undefined {
   const { TEST_CLIENTS: name } = process.env;
-  const release = RELEASES.find((each) => each.name === name);
-  if (name && release === undefined)
-    throw new Error(`TEST_CLIENTS is ${name}: give a commit of test/kit/released.ts`);
-  return release;
+  if (name && name !== LAST_RELEASE.name)
+    throw new Error(`TEST_CLIENTS is ${name}: give the last release, ${LAST_RELEASE.name}`);
+  return name ? LAST_RELEASE : undefined;
 }
 
 /** Returns the command of today's runner around the client of `release`, or today's. `folder` must be empty, and outlast the runner. */

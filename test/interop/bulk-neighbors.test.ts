@@ -1,10 +1,10 @@
 // Bulk work takes nothing that locks, jobs, watches and leaders need, neither in a node with a memory limit nor in a client.
 // Only a timed run has the default leases and timeouts, and judges missed runs.
 import { expect } from "bun:test";
+import { join } from "node:path";
 import { LONG } from "../kit/long.ts";
 import { missingForMemoryLimits } from "../kit/memory-limit.ts";
 import { describeTimed, realTimeTests, throwWorst, TIMED } from "../kit/real-time.ts";
-import { RELEASE_32E72245 } from "../kit/released.ts";
 import { describeUnless } from "../kit/root.ts";
 import { StallMeter } from "../kit/stall-meter.ts";
 import { POSTGRES } from "../process/stores.ts";
@@ -64,9 +64,12 @@ describeUnless(missingForMemoryLimits(), "at a node with a memory limit", () => 
   });
 
   POSTGRES.describe("negative control", () => {
-    describeTimed("a node of 0.7.0", () => {
+    describeTimed("a node without a budget for clients", () => {
       test("lets large streams harm another process", async () => {
-        const program = [await RELEASE_32E72245.binary()];
+        const program = [
+          process.execPath,
+          join(import.meta.dir, "neighbor-trial/unbounded-node.ts"),
+        ];
         const neighborhood = await Neighborhood.start(TWO_PROCESSES, program);
         await neighborhood.fillSpillMemory();
         expect([...neighborhood.period.harms], neighborhood.log).toEqual([]);

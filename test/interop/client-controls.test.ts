@@ -5,12 +5,7 @@ import { Inconclusive } from "../kit/real-time.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import { ClientTrial } from "./client-trial/client-trial.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
-import {
-  AWAITING_RELEASE,
-  CONTROL,
-  changedNodeDriver,
-  RELEASED_DRIVERS,
-} from "./client-trial/drivers.ts";
+import { AWAITING_RELEASE, CONTROL, changedNodeDriver } from "./client-trial/drivers.ts";
 import { expectSymptom } from "./client-trial/expect-symptom.ts";
 import { lateGrant, lateRenewal, refusedConnections } from "./client-trial/faults.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -20,14 +15,11 @@ import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 const TIMEOUT_MS = 600_000;
 /** A node reports a missing message within 5 s. */
 const GAP_MS = 6_000;
-/** The clients of 0.2.0 share no requests, so they are no controls of the batches. */
-const UNBATCHED_RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES) };
-const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
+const RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES), ...BATCH_RACES };
 
 const commandOf = preparedDrivers<string>({
   control: CONTROL,
   ...(LONG && { "awaiting release": AWAITING_RELEASE }),
-  ...RELEASED_DRIVERS,
   // For each race, the client for Node without the rule that the race tests.
   ...Object.fromEntries(
     Object.entries(RACES).map(([name, { defect }]) => [name, changedNodeDriver(defect)]),
@@ -86,16 +78,6 @@ if (LONG) {
         run: silentConfirmation,
         symptom: /(?=.*ms after its timeout)(?=.*ms after its cancellation)/s,
       }),
-    TIMEOUT_MS,
-  );
-}
-
-for (const driver of Object.keys(RELEASED_DRIVERS)) {
-  test.concurrent(
-    `control: ${driver} with the client of 0.2.0 loses each race without batches`,
-    async () => {
-      for (const race of Object.values(UNBATCHED_RACES)) await expectLoses(commandOf(driver), race);
-    },
     TIMEOUT_MS,
   );
 }

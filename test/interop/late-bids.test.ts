@@ -7,11 +7,11 @@ import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { PostgresServer } from "../kit/postgres/server.ts";
 import { installPythonClient } from "../kit/python.ts";
 import { untilConclusive } from "../kit/real-time.ts";
-import { type Release, RELEASE_DD91C41B } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { callApi, type Status } from "../process/processes.ts";
 import { postgresSettings } from "../process/stores.ts";
 import { Pod } from "./actor-pods/pods.ts";
+import type { StepDefect } from "./state-trial/control-node.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, n) => `auctions/${n}`);
 const OPEN_MS = 10_000;
@@ -38,13 +38,15 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "the death of the leader's pod": { begin: ({ leader }) => leader.end("SIGKILL") },
 };
 
-/** `release` is that of the nodes. Default: today's. */
-async function startScene(release?: Release) {
+const OVERTAKING_NODE = [
+  "env",
+  `TEST_DEFECT=${"a message overtakes a due alarm" satisfies StepDefect}`,
+  process.execPath,
+  join(import.meta.dir, "state-trial/control-node.ts"),
+];
+
+async function startScene(nodeProgram?: readonly string[]) {
   const folder = await temporaryFolder();
-  const nodeProgram = release && [
-    process.execPath,
-    await release.extract(join(folder, "released")),
-  ];
   const database = await PostgresServer.start();
   atEnd(() => database[Symbol.asyncDispose]());
   const store = postgresSettings(database.host);
@@ -66,8 +68,11 @@ async function startScene(release?: Release) {
 }
 
 /** Returns the number of auctions that have stored a late bid; null if the fault began after the deadline. */
-async function countLateBids(fault: Fault, release?: Release): Promise<number | null> {
-  const scene = await startScene(release);
+async function countLateBids(
+  fault: Fault,
+  nodeProgram?: readonly string[],
+): Promise<number | null> {
+  const scene = await startScene(nodeProgram);
   const { cluster } = scene;
   const call = (key: string, method: string, argument: unknown) =>
     cluster.sendToOwner(key, JSON.stringify({ method, args: [argument] }));
@@ -117,8 +122,8 @@ describeWithPostgres("auctions whose deadline passes during a fault", () => {
     );
 
     test(
-      `negative control: after ${name}, auctions on nodes of 0.6.0 take late bids`,
-      async () => expect(await conclusiveCount(fault, RELEASE_DD91C41B)).toBeGreaterThan(0),
+      `negative control: after ${name}, auctions take late bids if messages overtake due alarms`,
+      async () => expect(await conclusiveCount(fault, OVERTAKING_NODE)).toBeGreaterThan(0),
       5 * PATIENCE_MS,
     );
   }

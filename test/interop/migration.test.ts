@@ -1,4 +1,4 @@
-// A rollout renames the field `revenue` to `takings`, from clients of 0.6.0 to today's. The three pods have a language each, so
+// A rollout renames the field `revenue` to `takings`, from the last release's clients to today's. The three pods have a language each, so
 // states pass between all six programs.
 //
 // A shop's `sell(serial, amount)` adds the amount once for each serial, and returns the sum. Its alarm counts an audit every 2 s.
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { ALARM_ROWS } from "../../src/actors/alarms/stored-alarm.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { installPythonClient } from "../kit/python.ts";
-import { RELEASE_DD91C41B } from "../kit/released.ts";
+import { LAST_RELEASE } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Pod } from "./actor-pods/pods.ts";
@@ -26,7 +26,7 @@ const program = (name: string) => join(import.meta.dir, "actor-pods", name);
 /** The commands of both versions, each for Node, Python and Go. */
 async function buildShops(folder: string): Promise<Record<"old" | "current", Command[]>> {
   const release = join(folder, "released");
-  await RELEASE_DD91C41B.extract(release, "clients");
+  await LAST_RELEASE.extract(release, "clients");
   // Node resolves "hedgerow/client" by the nearest package.json.
   await Bun.write(join(release, "shop.mjs"), Bun.file(program("old-shop.mjs")));
   const python = await installPythonClient();

@@ -1,15 +1,15 @@
-// Builds the Go programs and older binaries of CI's tests, and installs the Python client: `bun test/interop/prebuild.ts`. The tests
+// Builds the Go programs and released binaries of CI's tests, and installs the Python client: `bun test/interop/prebuild.ts`. The tests
 // then find their binaries current, and no compiler runs beside them. Without it each test builds what it needs.
 import { join } from "node:path";
 import { $ } from "bun";
 import { DRIVERS as GROWTH_DRIVERS } from "../../bench/cases/growth/things.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
-import { LAST_RELEASE, RELEASES } from "../kit/released.ts";
+import { LAST_RELEASE, UNSUPPORTED_RELEASE } from "../kit/released.ts";
 import { preparePrograms } from "../values/programs.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
-import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
+import { DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
 import { LEDGER_DRIVERS } from "./ledger-trial/drivers.ts";
 import { JOB_DRIVERS } from "./many-jobs/drivers.ts";
@@ -27,11 +27,10 @@ for (const flags of [["-race"], ["-tags", "rules"]])
 // CI may be installing the same environment.
 await $`flock ${PYTHON_TOOL[1]} ${PYTHON_TOOL}`;
 
-for (const release of RELEASES) await Promise.all([release.binary(), release.library()]);
+await Promise.all([LAST_RELEASE.binary(), LAST_RELEASE.library(), UNSUPPORTED_RELEASE.binary()]);
 
 const drivers = [
   DRIVERS,
-  RELEASED_DRIVERS,
   ATTACHED_DRIVERS,
   BULK_DRIVERS,
   COUNTING_FROM_RESPONSE,

@@ -5,11 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { $ } from "bun";
 import { PROGRAM } from "../kit/cli/process-kit.ts";
-import { RELEASE_32E72245 } from "../kit/released.ts";
 import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { until } from "../kit/wait.ts";
 import { Cluster, type Node } from "../process/processes.ts";
-import { buildDrivers, type DriverCommand, releasedDrivers } from "../process/releases/drivers.ts";
+import { buildDrivers, type DriverCommand } from "../process/releases/drivers.ts";
 import { Consumer } from "./client-trial/consumer.ts";
 import { DriverProcess } from "./client-trial/driver-process.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
@@ -23,12 +22,10 @@ const CALL_PAUSE_MS = 100;
 
 let folder = "";
 let current: DriverCommand[] = [];
-let released: DriverCommand[] = [];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
   current = await buildDrivers(DRIVERS, folder);
-  released = await releasedDrivers(RELEASE_32E72245, "client-trial", folder);
 }, TIMEOUT_MS);
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
@@ -193,8 +190,8 @@ async function stop(node: Node): Promise<void> {
   await node.exited();
 }
 
-/** The failures after which the clients of 0.7.0 sent a call again. */
-const WAS_REPEATED = /HTTP status 503|REFUSED_STREAM|HTTP\/2 code 7/;
+/** The failures by which a proxy says that it has not forwarded the call. */
+const REFUSAL = /HTTP status 503|REFUSED_STREAM|HTTP\/2 code 7/;
 
 /** The number of calls, and of their failures by cause. */
 function summaryOf(outcomes: readonly (string | null)[]): string {
@@ -205,7 +202,7 @@ function summaryOf(outcomes: readonly (string | null)[]): string {
 }
 
 test.each(PROXIES)(
-  "a rollout behind %s fails no call that the clients of 0.7.0 would have sent again",
+  "a rollout behind %s fails no call that the proxy has refused",
   async (name) => {
     await using stack = new AsyncDisposableStack();
     const flags = ["--shutdown-delay", "2s"];
@@ -217,10 +214,7 @@ test.each(PROXIES)(
         cluster.nodes.map(({ place }) => place.http),
       ),
     );
-    const groups = [
-      await startDrivers(current, proxy, stack),
-      await startDrivers(released, proxy, stack),
-    ];
+    const drivers = await startDrivers(current, proxy, stack);
     let isOver = false;
     const callUntilOver = async (driver: DriverProcess): Promise<(string | null)[]> => {
       const outcomes: (string | null)[] = [];
@@ -228,9 +222,7 @@ test.each(PROXIES)(
         outcomes.push(await putOnce(driver, driver.key));
       return outcomes;
     };
-    const traffic = groups.map(async (drivers) =>
-      (await Promise.all(drivers.map(callUntilOver))).flat(),
-    );
+    const traffic = Promise.all(drivers.map(callUntilOver));
     try {
       for (const node of cluster.nodes) {
         await stop(node);
@@ -241,12 +233,12 @@ test.each(PROXIES)(
     } finally {
       isOver = true;
     }
-    const [today = [], before = []] = await Promise.all(traffic);
-    console.log(`behind ${name}: ${summaryOf(today)}; with 0.7.0: ${summaryOf(before)}`);
-    // Other failures hit both releases by chance. So does Envoy's 503 for a reset, at most once for each driver and stop.
+    const outcomes = (await traffic).flat();
+    console.log(`behind ${name}: ${summaryOf(outcomes)}`);
+    // Other failures come by chance. So does Envoy's 503 for a reset, at most once for each driver and stop.
     const resets = name === "envoy" ? current.length * cluster.nodes.length : 0;
-    const wasRepeated = (failure: string | null) => WAS_REPEATED.test(failure ?? "");
-    expect(today.filter(wasRepeated).slice(resets)).toEqual([]);
+    const isRefusal = (failure: string | null) => REFUSAL.test(failure ?? "");
+    expect(outcomes.filter(isRefusal).slice(resets)).toEqual([]);
   },
   TIMEOUT_MS,
 );

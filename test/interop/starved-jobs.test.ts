@@ -4,15 +4,13 @@ import { describeUnless } from "../kit/root.ts";
 import { scaled } from "../kit/scaled.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { JOB_DRIVERS } from "./many-jobs/drivers.ts";
-import { RELEASED, testLoad } from "./many-jobs/due-together.ts";
+import { testLoad } from "./many-jobs/due-together.ts";
 
 POSTGRES.describe("jobs that are due together", () => {
   describeUnless(missingForCpuLimits(), "at a node with a quarter of a core", () => {
     const languages = Object.keys(JOB_DRIVERS);
     const load = { count: scaled(1_000), cores: 0.25 };
-    testLoad([...languages, RELEASED], { ...load, jobSeconds: 0 });
+    testLoad(languages, { ...load, jobSeconds: 0 });
     testLoad(languages, { ...load, jobSeconds: 20 });
-    // This client renews each job by its own call, so cron.md says to update it before it runs hundreds at once.
-    testLoad([RELEASED], { ...load, count: scaled(150), jobSeconds: 20 });
   });
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { RELEASE_DD91C41B } from "../kit/released.ts";
+import { DEFECTIVE_RELEASE } from "../kit/released.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { expectSymptom } from "./client-trial/expect-symptom.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
@@ -33,7 +33,7 @@ const commandOf = preparedDrivers(STATE_DRIVERS);
 /** The driver's command with Python's client of 0.6.0. */
 async function withOlderClient(driver: string): Promise<string[]> {
   const folder = await temporaryFolder();
-  await RELEASE_DD91C41B.extract(folder, "clients/python/src");
+  await DEFECTIVE_RELEASE.extract(folder, "clients/python/src");
   return ["env", `PYTHONPATH=${join(folder, "clients/python/src")}`, ...commandOf(driver)];
 }
 

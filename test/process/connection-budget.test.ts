@@ -1,15 +1,9 @@
 // The user's service is never refused by the PostgreSQL that it shares with real nodes. CI has the small scenarios.
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { atEnd } from "../kit/at-end.ts";
-import { PROGRAM } from "../kit/cli/process-kit.ts";
 import { LONG } from "../kit/long.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { PostgresServer } from "../kit/postgres/server.ts";
 import { createUser } from "../kit/postgres/services.ts";
-import { RELEASE_DD91C41B } from "../kit/released.ts";
 import { scaled } from "../kit/scaled.ts";
 import { until } from "../kit/wait.ts";
 import { NeighborService } from "./neighbor-service.ts";
@@ -84,7 +78,7 @@ async function untilServing(nodes: readonly Node[]): Promise<void> {
 }
 
 /** Returns the service's refusals in each phase, and prints its figures. */
-async function countRefusals(scenario: Scenario, program: readonly string[]) {
+async function countRefusals(scenario: Scenario, urlQuery = "") {
   const { name, clusters: sizes, maxConnections, statement, kept, seconds } = scenario;
   await using stack = new AsyncDisposableStack();
   const server = stack.use(await PostgresServer.start({ max_connections: `${maxConnections}` }));
@@ -105,11 +99,10 @@ async function countRefusals(scenario: Scenario, program: readonly string[]) {
   const clusters: Cluster[] = [];
   await runPhase("start", async () => {
     for (const [index, size] of sizes.entries()) {
-      const places = freePlaces(size).map((place) => ({ ...place, within: program.slice(0, -1) }));
+      const places = freePlaces(size);
       const flags = ["--lock-name", `cluster${index}`];
-      const store = { flags, env: { HEDGEROW_STORE: url } };
-      const binary = program.at(-1) as string;
-      clusters.push(stack.use(await Cluster.start({ places, store, binary, lease: "10s" })));
+      const store = { flags, env: { HEDGEROW_STORE: url + urlQuery } };
+      clusters.push(stack.use(await Cluster.start({ places, store, lease: "10s" })));
     }
     for (const cluster of clusters) await cluster.settled(240_000);
   });
@@ -127,17 +120,14 @@ async function countRefusals(scenario: Scenario, program: readonly string[]) {
 describeWithPostgres("a service on the nodes' PostgreSQL", () => {
   for (const scenario of LONG ? [ONE_CLUSTER, TWO_CLUSTERS] : [ROLE, DATABASE]) {
     test(`beside ${scenario.name}, it is never refused`, async () => {
-      const refusals = await countRefusals(scenario, PROGRAM);
+      const refusals = await countRefusals(scenario);
       expect(refusals).toEqual({ start: 0, burst: 0, "locked tables": 0 });
     });
   }
 
-  test("control: beside nodes of 0.6.0, which have no budget, it is refused", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "hedgerow-budget-"));
-    atEnd(() => rm(folder, { recursive: true, force: true }));
-    const program = [await RELEASE_DD91C41B.binary()];
+  test("control: beside nodes whose pool_size replaces their share, it is refused", async () => {
     const scenario = { ...(LONG ? TWO_CLUSTERS : DATABASE), name: "control" };
-    const refusals = Object.values(await countRefusals(scenario, program));
+    const refusals = Object.values(await countRefusals(scenario, "?pool_size=10"));
     expect(Math.max(...refusals)).toBeGreaterThan(0);
   });
 });

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
-import { RELEASE_30618175 } from "../../kit/released.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { type ClientName, chosenRelease } from "../runner-commands.ts";
 import { RunnerPool } from "../runner-pool.ts";
@@ -41,13 +40,6 @@ const CONTROLS: readonly (readonly [name: string, cell: Cell, problem: string])[
   ],
 ];
 
-/** The cells in which each client of 0.10.0 loses claims. */
-const LOST_BY_OLDER_CLIENTS = [
-  "locks, 17 behind a balancer, outlast a frozen node",
-  "permits, 17 behind a balancer, outlast a frozen node",
-  "jobs, 1 with two addresses, outlast slow nodes",
-].map(cellNamed);
-
 /** Declares a test for each cell, and the negative controls. */
 export function testFaults(client: ClientName): void {
   const play = (pool: RunnerPool, cell: Cell) =>
@@ -61,13 +53,5 @@ export function testFaults(client: ClientName): void {
       test(cell.name, () => play(pool, cell), CELL_MS);
     for (const [name, cell, problem] of CONTROLS)
       test(`control: ${name}`, expectFailure(pool, cell, problem), CELL_MS);
-  });
-
-  // The other runners take long to build or to start.
-  if (!LONG && client !== "TypeScript") return;
-  describe(`${client} of 0.10.0`, () => {
-    const pool = new RunnerPool(client, RELEASE_30618175);
-    for (const cell of LOST_BY_OLDER_CLIENTS)
-      test(`control: fails "${cell.name}"`, expectFailure(pool, cell, "a claim is lost"), CELL_MS);
   });
 }

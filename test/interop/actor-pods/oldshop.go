@@ -1,4 +1,4 @@
-// Version 1 of the shop, for the client of 0.6.0. migration.test.ts describes the shop.
+// Version 1 of the shop, for the last release's client. migration.test.ts describes the shop.
 package main
 
 import (

@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
-import { RELEASE_57A2479A } from "../../kit/released.ts";
 import { buildGoProgram, GO_CLIENT } from "../go-kit.ts";
 
 /** Returns the command of a driver, after it has built what that needs. `folder` is empty, for temporary files. */
@@ -15,36 +14,6 @@ export const DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   "Python with threads": async () => [await installPythonClient(), here("driver_threads.py")],
   "Python with asyncio": async () => [await installPythonClient(), here("driver_asyncio.py")],
   Go: async () => [await buildGoProgram(GO_DRIVER)],
-};
-
-/** Extracts a release with one of its `clients`. Returns that client's folder. */
-async function extractReleased(
-  path: string,
-  folder: string,
-  release = RELEASE_57A2479A,
-): Promise<string> {
-  await release.extract(join(folder, "release"), path);
-  return join(folder, "release", path);
-}
-
-const onReleasedPython =
-  (driver: string, release = RELEASE_57A2479A): PrepareDriver =>
-  async (folder) => {
-    const sources = await extractReleased("clients/python/src", folder, release);
-    return ["env", `PYTHONPATH=${sources}`, await installPythonClient(), here(driver)];
-  };
-
-/** The drivers for Python and Go with the clients of 0.2.0, which lose each race of races.ts. */
-export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
-  "Python with threads": onReleasedPython("driver_threads.py"),
-  "Python with asyncio": onReleasedPython("driver_asyncio.py"),
-  async Go(folder) {
-    const client = {
-      name: RELEASE_57A2479A.name,
-      folder: await extractReleased("clients/go", folder),
-    };
-    return [await buildGoProgram(here("driver.go"), client)];
-  },
 };
 
 /** Changes of the client's code after which it counts from the reply: for renewals, and for grants. */

@@ -1,4 +1,4 @@
-// The live updates of DRIVER.md. They have their own file, since driver.go must also build with older clients.
+// The live updates of DRIVER.md.
 package main
 
 import (

@@ -16,7 +16,7 @@ import type { CodeChange } from "./drivers.ts";
 import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 
 export const WAIT_MS = 60_000;
-/** Time that work needs after its signal. Longer than the second that `close` of 0.2.0 gave in Go. */
+/** Time that work needs after its signal. */
 const WIND_DOWN_MS = 1_500;
 /** Time for which a grant is still on its way after its call was interrupted. */
 const CROSSING_MS = 100;

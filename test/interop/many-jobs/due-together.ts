@@ -5,7 +5,6 @@ import { connect } from "../../../src/client/node.ts";
 import { atEnd, closeAll } from "../../kit/at-end.ts";
 import { limitCpu } from "../../kit/cpu-limit.ts";
 import { conclusively, Inconclusive, MAX_RUNS } from "../../kit/real-time.ts";
-import { RELEASE_0BEBC475 } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { Cluster } from "../../process/processes.ts";
 import { POSTGRES } from "../../process/stores.ts";
@@ -17,7 +16,6 @@ const LOCKS = 20;
 /** Share of the schedules that a first process declares, to show how long all will take. */
 const SAMPLE = 0.05;
 export const LIBRARY = "the library";
-export const RELEASED = "Node with the client of 0.8.0";
 
 interface Load {
   readonly count: number;
@@ -36,15 +34,6 @@ const commandOf = preparedDrivers<string>({
     process.execPath,
     NODE_DRIVER,
   ],
-  async [RELEASED](folder) {
-    await RELEASE_0BEBC475.extract(folder, "clients/node");
-    return [
-      "env",
-      `CLIENT=${join(folder, "clients/node/lib/client-node.js")}`,
-      "node",
-      NODE_DRIVER,
-    ];
-  },
 });
 
 /** An interval of at least an hour, whose next time is at most a few seconds after `earliest`. */

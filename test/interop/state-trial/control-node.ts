@@ -1,5 +1,6 @@
 // The program with one defect of its steps, which TEST_DEFECT names.
 import { DecidingAttempts } from "../../../src/actors/alarms/attempts/deciding-attempts.ts";
+import { DueAlarms } from "../../../src/actors/alarms/attempts/due-alarms.ts";
 import { Outbox } from "../../../src/attach/outbox.ts";
 import { StoredKeys } from "../../../src/actors/steps/stored-keys.ts";
 
@@ -19,8 +20,10 @@ const DEFECTS = {
 
 const SHARED_BLAME = "shared blame for a crash";
 const ONE_CANCELLATION = "a cancellation is sent only once";
+const OVERTAKING = "a message overtakes a due alarm";
 
-export type StepDefect = keyof typeof DEFECTS | typeof SHARED_BLAME | typeof ONE_CANCELLATION;
+export type StepDefect =
+  keyof typeof DEFECTS | typeof SHARED_BLAME | typeof ONE_CANCELLATION | typeof OVERTAKING;
 
 const defect = process.env.TEST_DEFECT as StepDefect;
 if (defect === SHARED_BLAME)
@@ -30,5 +33,6 @@ if (defect === SHARED_BLAME)
     shareAfterWindows() {},
   } satisfies Partial<DecidingAttempts>);
 else if (defect === ONE_CANCELLATION) Outbox.prototype.canceledNumbers = () => [];
+else if (defect === OVERTAKING) DueAlarms.prototype.runBefore = () => false;
 else Object.assign(prototype, DEFECTS[defect]);
 await import("../../../src/main.ts");

@@ -70,9 +70,7 @@ export class StateTrial extends PodGroup {
   }
 
   /** Waits for the calls and for all alarms, and returns the history with the broken promises. Stop the load first. */
-  async finish(
-    hasOlderMember: (at: number) => boolean = () => false,
-  ): Promise<StepHistory & { violations: string[] }> {
+  async finish(): Promise<StepHistory & { violations: string[] }> {
     const { calls, watcher } = this;
     await calls.settled();
     const deadline = performance.now() + WAIT_MS;
@@ -89,10 +87,7 @@ export class StateTrial extends PodGroup {
     await Promise.all(
       this.serving.map((each) => calls.send(each, this.newKey(), { verb: "read" })),
     );
-    const commits = watcher.commits.map((each) => ({
-      ...each,
-      isBesideOlder: hasOlderMember(each.at),
-    }));
+    const commits = [...watcher.commits];
     const history = { runs: this.runs, messages: calls.messages, commits, ends };
     const violations = [...calls.defects, ...watcher.errors, ...stepViolations(history)];
     return { ...history, violations };

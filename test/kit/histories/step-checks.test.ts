@@ -81,21 +81,6 @@ test("a step may leave the stored alarm only if it sets the same millisecond", (
   expect(setAgain(78, { wallAt: 20, setBackMs: 50 }).check()).toContain("not together");
 });
 
-test.each([
-  [true, false],
-  [false, true],
-])(
-  "an alarm that outlasts a direct deletion beside an older node: %p; a violation: %p",
-  (isBesideOlder, isViolation) => {
-    const story = armed()
-      .commit(10, { writer: "", isDirect: true, isBesideOlder })
-      .commit(11, { writer: "d", isDirect: true })
-      .run("r", 110, "d", { message: undefined })
-      .commit(111, { writer: "r", alarm: null });
-    expect(story.check().includes("replaced alarm")).toBe(isViolation);
-  },
-);
-
 test("an alarm that fires for the state after a direct deletion is a violation", () => {
   const story = armed()
     .commit(10, { writer: "", isDirect: true })

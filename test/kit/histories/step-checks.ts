@@ -36,8 +36,6 @@ interface ExpectedAlarm {
   readonly dueAt: number;
   /** Its time in the setter's commit. */
   readonly storedAt: number | undefined;
-  /** Whether an older node's deletion has left the alarm. It may then fire for the next state, or be dropped. */
-  readonly mayBeDropped?: boolean;
 }
 
 /** A version of a state. */
@@ -117,9 +115,7 @@ class KeyChecker {
     const run = commit.isDirect ? null : this.#authorOf(commit);
     let { alarm } = this.#newest;
     if (run !== null) alarm = this.#checkStoredStep(run, commit);
-    else if (writer === "")
-      alarm =
-        alarm && commit.isBesideOlder && this.#alarmRow ? { ...alarm, mayBeDropped: true } : null;
+    else if (writer === "") alarm = null;
     this.#versions.push({ writer, run, alarm, at: commit.at, seenAt: commit.seenAt });
   }
 
@@ -188,7 +184,7 @@ class KeyChecker {
     const isTakenBack = alarm?.at === expected?.storedAt || this.#retryTimes.has(alarm?.at);
     const isAllowed = alarm
       ? expected !== null && (alarm.attempts !== undefined || isTakenBack)
-      : expected === null || expected.mayBeDropped;
+      : expected === null;
     if (!isAllowed)
       this.#report("not together", `no step has made the alarm ${JSON.stringify(alarm)} at ${at}`);
   }
@@ -263,7 +259,7 @@ class KeyChecker {
     const { writer, alarm } = this.#newest;
     if (end.writer !== writer)
       this.#report("wrong version", `the key has "${end.writer}", but its watcher "${writer}"`);
-    const isMissing = end.alarm === "none" && alarm !== null && !alarm.mayBeDropped;
+    const isMissing = end.alarm === "none" && alarm !== null;
     if (isMissing || end.alarm === "pending")
       this.#report("never rang", `the alarm of ${alarm?.setter.id} is listed as ${end.alarm}`);
   }

@@ -51,8 +51,6 @@ export interface KeyCommit {
   readonly writer?: string | undefined;
   /** Whether a `put` or a `delete` made the commit, and no step. Such a state has a unique writer, too. */
   readonly isDirect?: boolean | undefined;
-  /** Whether a node before 0.7.0 was a member. Its direct deletion may leave the state's alarm, as older-releases.md says. */
-  readonly isBesideOlder?: boolean | undefined;
   /** The alarm's new value; null for a deletion; absent if the alarm has no new version. */
   readonly alarm?: { readonly at?: number; readonly attempts?: number } | null | undefined;
 }

@@ -4,7 +4,7 @@ import { atEnd } from "../../kit/at-end.ts";
 import { limitCpu, missingForCpuLimits } from "../../kit/cpu-limit.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { expectWithin, realTimeTests, timeUntil } from "../../kit/real-time.ts";
-import { RELEASE_DD91C41B } from "../../kit/released.ts";
+import { DEFECTIVE_RELEASE } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { leaderOf, type Pod, podStarter, type Version } from "../releases/pod.ts";
@@ -30,7 +30,7 @@ async function startCluster(version: Version): Promise<CountedPod[]> {
   const store = await POSTGRES.make();
   atEnd(() => store[Symbol.asyncDispose]());
   const served = store.served as ServedStore;
-  const start = await podStarter({}, RELEASE_DD91C41B);
+  const start = await podStarter({}, DEFECTIVE_RELEASE);
   const cluster: CountedPod[] = [];
   for (let index = 0; index < NODES; index++) {
     const database = await TcpProxy.before(served.host);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
-import { LAST_RELEASE, type Release, RELEASE_30618175 } from "../../kit/released.ts";
+import { LAST_RELEASE, type Release, UNSUPPORTED_RELEASE } from "../../kit/released.ts";
 import { failureOf } from "../../kit/wait.ts";
 import { ReleasedDatabase } from "../../unit/store/postgres/released-kit.ts";
 import { leaderOf, podStarter, type Version, versionsOf } from "./pod.ts";
@@ -36,7 +36,7 @@ describeWithPostgres("on unmigrated tables", () => {
   test(
     "a node that finds a member before the last release migrates nothing",
     async () => {
-      const { start, expectUnchanged } = await runningCluster(RELEASE_30618175);
+      const { start, expectUnchanged } = await runningCluster(UNSUPPORTED_RELEASE);
       expect(String(await failureOf(start("current", "owner")))).toContain("runs 0.10.0");
       await expectUnchanged();
     },

@@ -4,7 +4,7 @@ import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { ANY_PORTS, type ServedNode, serve, startProcess } from "../../kit/cli/serve-kit.ts";
-import { LAST_RELEASE, RELEASE_30618175 } from "../../kit/released.ts";
+import { LAST_RELEASE, UNSUPPORTED_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 
 const TIMEOUT_MS = 300_000;
@@ -39,7 +39,10 @@ test(
   "a node does not join while a leader or a follower has 0.10.0, and joins once all have 0.11.0",
   async () => {
     const folder = await temporaryFolder();
-    const [unsupported, last] = [[await RELEASE_30618175.binary()], [await LAST_RELEASE.binary()]];
+    const [unsupported, last] = [
+      [await UNSUPPORTED_RELEASE.binary()],
+      [await LAST_RELEASE.binary()],
+    ];
     const first = await serve(folder, [], unsupported);
     const updated = await serve(folder, [], last);
     const refusal = await refusalOf(folder, PROGRAM);
@@ -63,7 +66,7 @@ test(
   "a node of 0.10.0 does not join a cluster of this version, which goes on",
   async () => {
     const folder = await temporaryFolder();
-    const program = [await RELEASE_30618175.binary()];
+    const program = [await UNSUPPORTED_RELEASE.binary()];
     const node = await serve(folder);
     expect(await refusalOf(folder, program)).toContain("before 0.11.0: update this node");
     await expectCluster(node);
@@ -75,7 +78,7 @@ test(
   "a node that took the lock while a cluster of 0.10.0 had no leader stops, and that cluster goes on",
   async () => {
     const folder = await temporaryFolder();
-    const program = [await RELEASE_30618175.binary()];
+    const program = [await UNSUPPORTED_RELEASE.binary()];
     const leader = await serve(folder, [], program);
     const follower = await serve(folder, [], program);
     follower.process.child.kill("SIGSTOP");

@@ -141,15 +141,15 @@ test("repeated and late requests leave no permit behind", () => {
   }
 });
 
-/** Replaces the leader's routes by those of an earlier release. */
-function useEarlierLeader(): void {
+/** Takes FindPermit from the leader, as Go's hedge lacks it. */
+function useLeaderWithoutFind(): void {
   const [{ address, machine, core }] = nodes;
   const known = core.routes.filter(({ method }) => method.name !== "FindPermit");
   story.cluster.network.listen(address, machine, known, core.streamRoutes);
 }
 
-test("with an earlier leader a client renews the permit of its hold through any node", () => {
-  useEarlierLeader();
+test("with a leader that finds no permits, a client renews the permit of its hold through any node", () => {
+  useLeaderWithoutFind();
   const [leader, second, third] = nodes;
   const request = { semaphore: "jobs", limit: 1, owner: "a", hold: "h".repeat(58), waitMs: 0 };
   for (const { core } of [second, third, leader, second]) {
@@ -159,8 +159,8 @@ test("with an earlier leader a client renews the permit of its hold through any 
   }
 });
 
-test("with an earlier leader an owner renews and releases its permit only through its first node", () => {
-  useEarlierLeader();
+test("with a leader that finds no permits, an owner renews and releases its permit only through its first node", () => {
+  useLeaderWithoutFind();
   const [, second, third] = nodes;
   const caller = new Caller("a");
   for (let i = 0; i < 8; i++) {
@@ -181,18 +181,6 @@ function changeFind(change: (handle: PeerRoute["handle"]) => PeerRoute["handle"]
   );
   story.cluster.network.listen(address, machine, routes, core.streamRoutes);
 }
-
-test("if the leader only finds a permit, as before 0.8.0, the node releases it by a second call", () => {
-  changeFind(
-    (handle) => (request, call) =>
-      handle({ ...(request as object), releaseGrant: undefined }, call),
-  );
-  const [, second] = nodes;
-  const caller = new Caller("a", "first");
-  story.value(caller.acquire(0, second));
-  expect(caller.release(second).value).toBe(true);
-  expect(story.owners()).toEqual([]);
-});
 
 test.each([
   ["with", "first"],
@@ -260,8 +248,8 @@ test("an owner whose wait ends gets `not_acquired`, and its next call does not c
   expect(new Caller("a").release().value).toBe(false);
 });
 
-test("with an earlier leader an owner whose permit has expired has nothing to release", () => {
-  useEarlierLeader();
+test("with a leader that finds no permits, an owner whose permit has expired has nothing to release", () => {
+  useLeaderWithoutFind();
   const caller = new Caller("a");
   story.value(caller.acquire(0, nodes[1]));
   story.pass(EXPIRY_MS);

@@ -1,9 +1,9 @@
-// The queries of an idle leader, in today's simulation and in that of 0.7.0 with its own source.
+// The queries of an idle leader, in today's simulation and in that of the last release with its own source.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { NAMED_ALARM_ROWS } from "../../../../src/actors/alarms/stored-alarm.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
-import { RELEASE_32E72245 } from "../../../kit/released.ts";
+import { LAST_RELEASE } from "../../../kit/released.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import * as today from "../step-story.ts";
 
@@ -26,10 +26,10 @@ function idleQueries(
 }
 
 test(
-  "for a prefix without names an idle leader makes no more queries than that of 0.7.0, and with a name it does",
+  "for a prefix without names an idle leader makes no more queries than that of the last release, and with a name it does",
   async () => {
     const folder = await temporaryFolder();
-    await RELEASE_32E72245.extract(folder, "test/simulation", "test/kit", "test/contract");
+    await LAST_RELEASE.extract(folder, "test/simulation", "test/kit", "test/contract");
     const released = idleQueries(
       await import(join(folder, "test/simulation/scenarios/step-story.ts")),
     );
@@ -40,7 +40,9 @@ test(
         NAMED_ALARM_ROWS + today.KEY,
       ),
     );
-    console.log(`queries in an hour: 0.7.0 ${released}, today ${nameless}, with a name ${named}`);
+    console.log(
+      `queries in an hour: the last release ${released}, today ${nameless}, with a name ${named}`,
+    );
     expect(nameless).toBeLessThanOrEqual(released + JITTER);
     expect(named).toBeGreaterThan(released + JITTER);
   },

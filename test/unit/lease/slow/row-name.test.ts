@@ -5,32 +5,20 @@ import { lockRowName, namedRowName, nameOfRow } from "../../../../src/lease/row-
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { markerName } from "../../../../src/store/spanner/lock-row.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
-import { RELEASE_3CA1CB9, RELEASE_104A0BD9, type Release } from "../../../kit/released.ts";
+import { LAST_RELEASE } from "../../../kit/released.ts";
 import { MemoryDatabase } from "../../../kit/memory-store/database.ts";
 
 const NAMES = [..."a a_ a_1x a/1 a_1_ a%2F1 'a' named/a/1 _ 1".split(" "), " a ", "a\n"];
 const ESCAPED_NAMES = ["a_1", "_1"];
-
-async function rowNamesOf(
-  release: Release,
-): Promise<typeof import("../../../../src/lease/row-name.ts")> {
-  const program = await release.extract(await temporaryFolder());
-  return import(join(dirname(program), "lock/row-name.ts"));
-}
 
 test("a named lock's row is the bare name, a leader lock's has the Go system's prefix", () => {
   expect(namedRowName("demo")).toBe("demo");
   expect(lockRowName("demo")).toBe("hedge/spindle/lockname/demo");
 });
 
-test("each name that the first release accepts has the same row", async () => {
-  const released = await rowNamesOf(RELEASE_3CA1CB9);
-  for (const name of NAMES) expect(namedRowName(name)).toBe(released.namedRowName(name));
-  for (const name of ESCAPED_NAMES) expect(() => released.namedRowName(name)).toThrow();
-});
-
-test("each name has the same row as in 104a0bd9", async () => {
-  const released = await rowNamesOf(RELEASE_104A0BD9);
+test("each name has the same row as in the last release", async () => {
+  const program = await LAST_RELEASE.extract(await temporaryFolder());
+  const released = await import(join(dirname(program), "lease/row-name.ts"));
   for (const name of [...NAMES, ...ESCAPED_NAMES]) {
     expect(namedRowName(name)).toBe(released.namedRowName(name));
     expect(lockRowName(name)).toBe(released.lockRowName(name));

@@ -1,4 +1,4 @@
-// The life of a namespace and of a server: with our adapter, with Redis's as the control, and beside 0.10.0's as in a rollout.
+// The life of a namespace and of a server: with our adapter, with Redis's as the control, and beside the last release's as in a rollout.
 import { describe, expect, test } from "bun:test";
 import type { Namespace } from "socket.io";
 import type { TopicClient } from "../../../../src/socket-io/adapter-options.ts";
@@ -19,7 +19,7 @@ const SETUPS: Record<string, () => Promise<[StartPod, StartPod]>> = {
     const start = () => Pod.on(clientOf(url));
     return [start, start];
   },
-  async "today's adapter beside 0.10.0's"() {
+  async "today's adapter beside the last release's"() {
     const [url, released] = [await startNode(), await releasedAdapter()];
     return [() => Pod.on(clientOf(url)), () => Pod.on(clientOf(url), {}, released)];
   },

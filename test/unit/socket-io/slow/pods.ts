@@ -10,7 +10,7 @@ import type { TopicClient } from "../../../../src/socket-io/adapter-options.ts";
 import { type AdapterOptions, createAdapter } from "../../../../src/socket-io/index.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { RELEASE_30618175 } from "../../../kit/released.ts";
+import { LAST_RELEASE } from "../../../kit/released.ts";
 import { start } from "../../../kit/started.ts";
 import { until } from "../../../kit/wait.ts";
 
@@ -29,10 +29,10 @@ export function clientOf(url: string, options = {}): ReturnType<typeof connect> 
   return cluster;
 }
 
-/** Returns 0.10.0's `createAdapter`. */
+/** Returns the last release's `createAdapter`. */
 export async function releasedAdapter(): Promise<typeof createAdapter> {
   const folder = await temporaryFolder();
-  await RELEASE_30618175.extract(folder);
+  await LAST_RELEASE.extract(folder);
   return (await import(join(folder, "src/socket-io/index.ts"))).createAdapter;
 }
 

@@ -1,5 +1,5 @@
 // Throughput and latency under load, with a delay on each hop.
-import { LAST_RELEASE, LAST_RELEASE, type Release } from "../../../test/kit/released.ts";
+import { LAST_RELEASE, type Release } from "../../../test/kit/released.ts";
 import type { WorkName } from "../../contenders/client-work.ts";
 import type { NetworkWork } from "../../contenders/network-job.ts";
 import type { Case, Contender, Metric, Running } from "../../harness/harness.ts";

@@ -184,5 +184,5 @@ testInBrowser("a revert of a deleted key keeps the time to live of its version",
   await page.locator("#proceed").click();
   await page.locator("#confirm").waitFor({ state: "hidden" });
   expect(await node.get("session")).toMatchObject([{ value: "open", ttlMs: 3_600_000 }]);
-  expect(details).toContain("The time to live of 1 h starts again.");
+  expect(details).toContain("The key expires again after 1 h.");
 });

@@ -70,7 +70,6 @@ test("every command in the docs and every example in the help is valid", async (
 test("no command of the manual has a database's URL with a password in its arguments", async () => {
   const inArguments = /(--store|--from-literal)[ =]\S*(\$HEDGEROW_STORE|:PASSWORD@)/;
   for (const page of ["README.md", ...new Bun.Glob("docs/**/*.md").scanSync(ROOT)]) {
-    if (page.endsWith("older-releases.md")) continue;
     const lines = (await Bun.file(join(ROOT, page)).text()).split("\n");
     expect(
       lines.filter((line) => inArguments.test(line)),

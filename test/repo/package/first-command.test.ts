@@ -58,7 +58,7 @@ if (LONG && Bun.semver.satisfies(NEWEST_NPM.version, ">=12")) {
 
 test("each command of the repository that installs Bun with npm allows its install script", async () => {
   const pattern = String.raw`(npx|npm install -g)( -\S+)* bun\b`;
-  const found = await $`git grep -InE ${pattern} -- . ${":!CHANGELOG.md"}`.cwd(ROOT).text();
+  const found = await $`git grep -InE ${pattern}`.cwd(ROOT).text();
   const lines = found.trimEnd().split("\n");
   expect(lines.length).toBeGreaterThan(10);
   expect(lines.filter((line) => !line.includes(ALLOW_SCRIPTS))).toEqual([]);

@@ -1,6 +1,7 @@
 import { oneLine } from "../observe/format.ts";
 import { type Logger, silentLogger } from "../observe/logger.ts";
 import type { CliContext, Output } from "./context.ts";
+import { decodeStrictUtf8WithBom, decodeUtf8 } from "../runtime/utf8.ts";
 
 type Rows = readonly (readonly string[])[];
 
@@ -82,13 +83,13 @@ export function jsonBytes(name: string, bytes: Uint8Array): Record<string, strin
 
 /** Bytes as one readable line. Escapes control characters, as tables do. */
 export function readable(bytes: Uint8Array): string {
-  return oneLine(new TextDecoder().decode(bytes));
+  return oneLine(decodeUtf8(bytes));
 }
 
 /** null if the bytes are not UTF-8. */
 export function strictText(bytes: Uint8Array): string | null {
   try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    return decodeStrictUtf8WithBom(bytes);
   } catch {
     return null;
   }

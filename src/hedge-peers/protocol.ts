@@ -1,5 +1,6 @@
 import { usageError } from "../errors.ts";
 import { isAddress } from "../runtime/hosts.ts";
+import { decodeUtf8 } from "../runtime/utf8.ts";
 
 // The lines of hedge's protocol, without their line feed. DESIGN.md lists them.
 
@@ -99,7 +100,7 @@ export function decode(text: string): Uint8Array {
 }
 
 export function decodeText(text: string): string {
-  return new TextDecoder().decode(decode(text));
+  return decodeUtf8(decode(text));
 }
 
 export function encodeMembers(addresses: Iterable<string>): string {

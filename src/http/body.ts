@@ -3,8 +3,7 @@ import { type BodyMeter, readBody } from "../rpc/read-body.ts";
 import { DEFAULT_TIMEOUT_MS } from "../rpc/limits.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+import { decodeStrictUtf8WithBom } from "../runtime/utf8.ts";
 
 /**
  * Reads the body. Throws `too_large`, `overloaded`, `timeout` if the body does not arrive within the default timeout of a call, and
@@ -34,7 +33,7 @@ export async function readBytes(
 export async function readText(...args: Parameters<typeof readBytes>): Promise<string> {
   const bytes = await readBytes(...args);
   try {
-    return strictUtf8.decode(bytes);
+    return decodeStrictUtf8WithBom(bytes);
   } catch (cause) {
     throw new HedgerowError("invalid_argument", "the body is not UTF-8: encode it", { cause });
   }

@@ -7,6 +7,7 @@ import type { HedgerowNode } from "../api/node.ts";
 import { oneLine } from "../observe/format.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { decodeUtf8 } from "../runtime/utf8.ts";
 import { loggedError, statusOf } from "./error-responses.ts";
 import { line, plain } from "./text-response.ts";
 import { goTime, rfc3339 } from "../rpc/timestamp.ts";
@@ -124,7 +125,7 @@ function jsonBodyError(route: string, wanted: string, method: string): HedgerowE
 }
 
 function textOf(data: Uint8Array): string {
-  return new TextDecoder().decode(data);
+  return decodeUtf8(data);
 }
 
 function replyText(reply: BroadcastReply): string {

@@ -3,6 +3,7 @@ import type { Logger } from "../observe/logger.ts";
 import { checkKey } from "../limits.ts";
 import type { KeyFinder, KeySource, PathPattern } from "./key-source.ts";
 import { RefusedRequest } from "./rules.ts";
+import { decodeStrictUtf8WithBom } from "../runtime/utf8.ts";
 
 /** Number of requests without a key after which a node warns, if no request has had a key. */
 const KEYLESS_UNTIL_WARNING = 10;
@@ -11,7 +12,6 @@ const ABSOLUTE_TARGET = /^[a-z][a-z\d+.-]*:\/\/([^/?]*)/i;
 /** Parts of a path that only some applications resolve: `.` and `..`, also with escapes, and backslashes. */
 const UNRESOLVED_PATH = /\/(\.|%2e){1,2}(\/|$)|\\/i;
 const NOT_ASCII = /[\x80-\xff]/;
-const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Takes a request's key from the first source that has one, and counts the requests. */
 export class RequestKeys implements KeyFinder {
@@ -170,7 +170,7 @@ function escapeBytes(latin1: string): string {
 function decodeUtf8(latin1: string): string {
   if (!NOT_ASCII.test(latin1)) return latin1;
   try {
-    return utf8.decode(Buffer.from(latin1, "latin1"));
+    return decodeStrictUtf8WithBom(Buffer.from(latin1, "latin1"));
   } catch {
     throw new RefusedRequest(400, "the key is not UTF-8: send it in the query, percent-encoded");
   }

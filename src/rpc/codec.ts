@@ -12,6 +12,7 @@ import {
 } from "@bufbuild/protobuf";
 import { DurationSchema } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../errors.ts";
+import { decodeStrictUtf8 } from "../runtime/utf8.ts";
 
 /** Returns a message of `schema`, given as a message or as its fields. */
 export function messageFrom<T extends DescMessage>(
@@ -50,7 +51,7 @@ export function decode<T extends DescMessage>(schema: T, bytes: Uint8Array): Mes
 export function decodeJson<T extends DescMessage>(schema: T, bytes: Uint8Array): MessageShape<T> {
   let json: JsonValue = null;
   try {
-    json = JSON.parse(utf8.decode(bytes)) as JsonValue;
+    json = JSON.parse(decodeStrictUtf8(bytes)) as JsonValue;
     return fromJson(schema, json);
   } catch (error) {
     const unknown = unknownField(schema, json);
@@ -109,8 +110,6 @@ function unknownField(schema: DescMessage, json: JsonValue): string | undefined 
 }
 
 const EVERY_FIELD = { alwaysEmitImplicit: true };
-
-const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** Leaves out the parser's message, since it may contain users' values. */
 function malformedError(schema: DescMessage, format: string, cause: unknown): HedgerowError {

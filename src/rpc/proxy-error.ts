@@ -1,5 +1,6 @@
 import { type ErrorCode, HedgerowError } from "../errors.ts";
 import { shownUrl } from "../runtime/text.ts";
+import { decodeUtf8 } from "../runtime/utf8.ts";
 
 /** Meaning of a proxy's status, and the fix. The code says whether the call may have been executed. */
 const MEANINGS: Readonly<Record<number, readonly [ErrorCode, fix: string]>> = {
@@ -76,7 +77,7 @@ export function asOutage<T>(error: T): T | HedgerowError {
 function wasNeverForwarded(headers: Headers, body: Uint8Array): boolean {
   if (Number(headers.get("x-envoy-attempt-count")) > 1) return false; // the page describes only the last attempt
   if (body.length === 0) return headers.get("server") === "Caddy"; // it has no pages
-  const text = new TextDecoder().decode(body.subarray(0, 1_000));
+  const text = decodeUtf8(body.subarray(0, 1_000));
   return NEVER_FORWARDED.some((page) => page.test(text));
 }
 

@@ -1,3 +1,5 @@
+import { decodeUtf8 } from "./utf8.ts";
+
 /** A scheduled call. All of `src` takes time and randomness only from `Clock` and `Random`. */
 
 export interface Timer {
@@ -60,7 +62,6 @@ const SEQUENCE_END = 14;
 
 /** Bytes of the newest id. An id that is decoded from them takes a fifth of the memory of joined characters. */
 const characters = new Uint8Array(26);
-const text = new TextDecoder();
 let lastWallMs = -1;
 
 /**
@@ -77,7 +78,7 @@ export function ulid(wallMs: number, sequence: number, random5Bits: () => number
   for (let i = SEQUENCE_END; i < characters.length; i++) {
     characters[i] = CROCKFORD[random5Bits() & 31] as number;
   }
-  return text.decode(characters);
+  return decodeUtf8(characters);
 }
 
 function encodeNumber(value: number, start: number, end: number): void {

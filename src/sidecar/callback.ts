@@ -14,6 +14,7 @@ import { errorFromFetch, isRefusedConnection } from "../rpc/errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
+import { decodeUtf8 } from "../runtime/utf8.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { stepOutcomeOf, stepRequestJson } from "./step-json.ts";
 import { sign, SIGNATURE_HEADER } from "./signature.ts";
@@ -338,7 +339,7 @@ async function badStatusError(
 /** Empty for a body that is too long or unreadable. The error then has only its status or code. */
 async function errorText(response: Response, encoding: string): Promise<string> {
   const body = await readBody(response, "reply", MAX_ERROR_BYTES).catch(() => new Uint8Array());
-  return encoding === "identity" ? new TextDecoder().decode(body).trim() : "";
+  return encoding === "identity" ? decodeUtf8(body).trim() : "";
 }
 
 function isStep(kind: Delivery["kind"]): boolean {

@@ -9,6 +9,7 @@ import { HedgerowError } from "../errors.ts";
 import { parseJsonObject, withinStack } from "../portable/values/faithful-json.ts";
 import { isDeepAlready, isTooDeep, TOO_DEEP } from "../portable/values/json-depth.ts";
 import { isObject } from "../runtime/value-kinds.ts";
+import { decodeStrictUtf8WithBom } from "../runtime/utf8.ts";
 
 type FieldTypes = Readonly<Record<string, string>>;
 
@@ -44,7 +45,6 @@ interface StepResponse extends AlarmFields {
 }
 
 const utf8 = new TextEncoder();
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** The body of the request. Throws `handler_failed` if the stored value is no JSON object. */
 export function stepRequestJson(key: string, request: StepRequest): Uint8Array {
@@ -173,7 +173,7 @@ function parseExactly(text: string): Record<string, unknown> {
 /** null if the bytes are no UTF-8. */
 function textOf(bytes: Uint8Array): string | null {
   try {
-    return strictUtf8.decode(bytes);
+    return decodeStrictUtf8WithBom(bytes);
   } catch {
     return null;
   }

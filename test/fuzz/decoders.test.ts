@@ -8,7 +8,7 @@ import { sourcesOf } from "../repo/house/sources.ts";
 
 /** Matches files that decode text or bytes. Parsers of numbers and names are tested through these files. */
 const DECODES =
-  /JSON\.parse|fromBinary|fromJson|BinaryReader|DataView|readDoubleLE|TextDecoder|X509Certificate|createPrivateKey|Date\.parse|parseInt|safeParse|z\.transform|new URL\(|endStreamFromJson|errorFromJsonBytes|\.exec\(|\.match\(|readFile/;
+  /JSON\.parse|fromBinary|fromJson|BinaryReader|DataView|readDoubleLE|TextDecoder|decode(Strict)?Utf8|X509Certificate|createPrivateKey|Date\.parse|parseInt|safeParse|z\.transform|new URL\(|endStreamFromJson|errorFromJsonBytes|\.exec\(|\.match\(|readFile/;
 
 /** Examples in docstrings decode nothing. */
 const DOCSTRING_LINE = /^ *\* .*$/gm;
@@ -114,6 +114,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "runtime/system-file.ts": SYSTEM,
   "runtime/system.ts": SYSTEM,
   "runtime/text.ts": "files.test.ts",
+  "runtime/utf8.ts": "only calls TextDecoder, and each of its callers is listed here",
   "sidecar/callback.ts": "callback-replies.test.ts",
   "portable/actors/actor-": "actor-calls.test.ts",
   "portable/values/actor-arguments.ts": "actor-calls.test.ts",

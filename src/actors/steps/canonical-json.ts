@@ -1,11 +1,12 @@
 // Computes the canonical form of JSON: one text for all spellings of a value, whatever their spaces, escapes or order
 // of fields. It never rounds a number, so different values keep different texts.
 
+import { decodeStrictUtf8WithBom } from "../../runtime/utf8.ts";
+
 /** Larger and deeper messages have no canonical form, which bounds the CPU time for one message. */
 const MAX_BYTES = 64 * 1024;
 const MAX_DEPTH = 64;
 
-const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const SEPARATORS = " \t\r\n,:";
 const NUMBER = /^(-?)(\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,4}))?$/i;
 
@@ -19,7 +20,7 @@ export type CanonicalFields = Map<string, string>;
 export function parseCanonical(data: Uint8Array): string | CanonicalFields | null {
   if (data.length > MAX_BYTES) return null;
   try {
-    const text = UTF8.decode(data);
+    const text = decodeStrictUtf8WithBom(data);
     JSON.parse(text);
     return new CanonicalReader(text).value(0);
   } catch (error) {

@@ -5,13 +5,12 @@ import { CALL_LEVELS, isTooDeep } from "../../portable/values/json-depth.ts";
 import { versionOfState } from "../../portable/actors/state-version.ts";
 import type { WorkerGroup } from "./worker-group.ts";
 import { attemptLimitOf } from "./worker-slots.ts";
+import { decodeUtf8 } from "../../runtime/utf8.ts";
 
 export interface ChosenWorker {
   readonly group: WorkerGroup;
   readonly id: number;
 }
-
-const decoder = new TextDecoder();
 
 /** The workers of one prefix on all nodes, until the next change of a list. */
 export class PrefixWorkers {
@@ -83,7 +82,7 @@ export class PrefixWorkers {
 
 /** The field `method` of a call. Every worker refuses a call that is too deep, so parsing it would only cost time. */
 function methodOf(data: Uint8Array): unknown {
-  const text = decoder.decode(data);
+  const text = decodeUtf8(data);
   return isTooDeep(text, CALL_LEVELS) ? undefined : parseJsonObject(text)?.method;
 }
 

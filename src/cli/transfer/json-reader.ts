@@ -1,4 +1,5 @@
 import { type HedgerowError, usageError } from "../../errors.ts";
+import { decodeStrictUtf8WithBom } from "../../runtime/utf8.ts";
 
 /** Maximum bytes of one line or value. Spanner's largest value fits even if JSON needs six bytes for each of its own. */
 const MAX_PIECE_BYTES = 64 * 2 ** 20;
@@ -10,8 +11,6 @@ const BACKSLASH = 0x5c;
 const SPACE = new Set(Buffer.from(" \t\r\n"));
 const OPENING = new Set(Buffer.from("{["));
 const CLOSING = new Set(Buffer.from("}]"));
-
-const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the index in `chunk` at which a piece ends; -1 if the piece continues in the next chunk. */
 type EndFinder = (chunk: Uint8Array, from: number) => number;
@@ -140,7 +139,7 @@ export class JsonReader {
 
   #parse(piece: Uint8Array): unknown {
     try {
-      return JSON.parse(DECODER.decode(piece));
+      return JSON.parse(decodeStrictUtf8WithBom(piece));
     } catch (error) {
       if (error instanceof SyntaxError || error instanceof RangeError) throw this.#syntaxError();
       throw this.lineError("is not UTF-8", "save the file as UTF-8, or export again");

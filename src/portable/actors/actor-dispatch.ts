@@ -19,8 +19,8 @@ import {
 import type { FieldWarnings } from "../values/field-warnings.ts";
 import { CALL_LEVELS, isTooDeep, TOO_DEEP } from "../values/json-depth.ts";
 import type { LostFields } from "../values/replaced-objects.ts";
+import { decodeStrictUtf8 } from "../../runtime/utf8.ts";
 
-const utf8 = new TextDecoder("utf-8", { fatal: true });
 const NO_ARGUMENTS: readonly unknown[] = [];
 
 type MethodRunner = (
@@ -120,7 +120,7 @@ function invalidCallError(problem: string): Rejected {
 
 function textOrNull(data: Uint8Array): string | null {
   try {
-    return utf8.decode(data);
+    return decodeStrictUtf8(data);
   } catch {
     return null;
   }

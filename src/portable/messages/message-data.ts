@@ -1,9 +1,7 @@
 import { checkArguments } from "../../api/checks/arguments.ts";
 import type { Bytes } from "../../api/messages.ts";
 import { HedgerowError } from "../../errors.ts";
-
-/** Keeps a byte order mark, so the result is the text that was sent. */
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+import { decodeUtf8WithBom } from "../../runtime/utf8.ts";
 
 /**
  * Returns the text of a message or reply. Bytes that are not UTF-8 become U+FFFD. Throws `invalid_argument` if `data` is
@@ -35,6 +33,7 @@ export function jsonOf<T = unknown>(data: Bytes): T {
   }
 }
 
+/** Keeps a byte order mark, so the result is the text that was sent. */
 function decode(data: Bytes): string {
-  return typeof data === "string" ? data : utf8.decode(data);
+  return typeof data === "string" ? data : decodeUtf8WithBom(data);
 }

@@ -2,8 +2,8 @@ import { errorFields, HedgerowError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { isPortInUse } from "../rpc/bind.ts";
-import { type Operation, sleep } from "../runtime/operation.ts";
-import { backoffMs, type Runtime } from "../runtime/runtime.ts";
+import { type Operation, sleepWithBackoff } from "../runtime/operation.ts";
+import type { Runtime } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";
 
 /** Milliseconds between attempts. */
@@ -21,9 +21,9 @@ interface StoreWait {
 /** Retries a node's start while the store fails it. A failed `start` must leave nothing open. */
 export async function waitForStore<T>(
   start: () => Promise<T>,
-  { runtime: { clock, random }, logger, starting, onStoreWait }: StoreWait,
+  { runtime, logger, starting, onStoreWait }: StoreWait,
 ): Promise<T> {
-  const warner = new RateLimitedWarner(clock, logger);
+  const warner = new RateLimitedWarner(runtime.clock, logger);
   logger.info("connecting to the database: the node starts when it responds");
   onStoreWait(false);
   for (let attempt = 0; ; attempt++) {
@@ -35,8 +35,7 @@ export async function waitForStore<T>(
       onStoreWait(true);
       warner.warn(error.code, "waiting for the database", errorFields(error));
     }
-    const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);
-    await sleep(clock, pauseMs, starting.signal);
+    await sleepWithBackoff(runtime, attempt, PAUSE_MS, starting.signal);
   }
 }
 

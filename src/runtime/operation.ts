@@ -1,6 +1,6 @@
 import { deadlineError, HedgerowError } from "../errors.ts";
 import { onAbort } from "./abort.ts";
-import type { CallOptions, Clock, Timer } from "./runtime.ts";
+import { backoffMs, type CallOptions, type Clock, type Runtime, type Timer } from "./runtime.ts";
 
 /**
  * One call that waits. It combines the call's deadline, the caller's signal and the node's shutdown. Timer and
@@ -209,4 +209,14 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
         reject(signal.reason as Error);
       });
   });
+}
+
+/** Sleeps before a retry, for `backoffMs` between `first` and `longest` milliseconds. Attempts count from 0. Rejects like `sleep`. */
+export function sleepWithBackoff(
+  { clock, random }: Runtime,
+  attempt: number,
+  { first, longest }: { readonly first: number; readonly longest: number },
+  signal?: AbortSignal,
+): Promise<void> {
+  return sleep(clock, backoffMs(random, attempt, first, longest), signal);
 }

@@ -12,8 +12,8 @@ import type { Logger } from "../observe/logger.ts";
 import { readBody } from "../rpc/read-body.ts";
 import { errorFromFetch, isRefusedConnection } from "../rpc/errors.ts";
 import { onAbort } from "../runtime/abort.ts";
-import { Operation, sleep } from "../runtime/operation.ts";
-import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
+import { Operation, sleepWithBackoff } from "../runtime/operation.ts";
+import type { Runtime, Timer } from "../runtime/runtime.ts";
 import { decodeUtf8 } from "../runtime/utf8.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { stepOutcomeOf, stepRequestJson } from "./step-json.ts";
@@ -235,7 +235,6 @@ export class Callback {
   /** Sends the request. Retries only if the connection was refused, since then nothing was sent. */
   async #post(delivery: Delivery, signal: AbortSignal): Promise<Response> {
     const sender = delivery.context.signal;
-    const { clock, random } = this.options.runtime;
     for (let attempt = 0; ; attempt++) {
       try {
         const request = await this.#request(delivery, signal);
@@ -244,8 +243,7 @@ export class Callback {
         return await this.#session.fetch(this.#url, request);
       } catch (error) {
         if (!isRefusedConnection(error) || attempt >= RETRIES) throw error;
-        const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);
-        await sleep(clock, pauseMs, sender);
+        await sleepWithBackoff(this.options.runtime, attempt, PAUSE_MS, sender);
       }
     }
   }

@@ -1,7 +1,6 @@
 import { HedgerowError } from "../errors.ts";
 import type { MemberRecord } from "../members/member.ts";
-import { sleep } from "../runtime/operation.ts";
-import { backoffMs } from "../runtime/runtime.ts";
+import { sleepWithBackoff } from "../runtime/operation.ts";
 import type { TopicContext } from "./context.ts";
 import { msUntilHeartbeat } from "./staggered-heartbeats.ts";
 import {
@@ -13,7 +12,7 @@ import {
 } from "./ring-wire.ts";
 
 /** Pauses between openings. The first is well below the hold of a publisher's early request. */
-const RETRY_MS = { first: 25, max: 1_000 } as const;
+const RETRY_MS = { first: 25, longest: 1_000 } as const;
 /** This node's clock may be 5 % slow, and the member's 5 % fast. */
 const MIN_CLOCK_RATIO = 0.9;
 
@@ -88,7 +87,7 @@ export class RingFollower {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.context.runtime;
+    const { runtime } = this.context;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const error = await this.#read().catch((thrown: unknown) => HedgerowError.from(thrown));
@@ -96,11 +95,10 @@ export class RingFollower {
       this.error = error;
       if (this.#state === "open") {
         this.#state = "connecting";
-        this.#connectingSince = clock.now();
+        this.#connectingSince = runtime.clock.now();
         this.events.onBreak();
       }
-      const pauseMs = backoffMs(random, this.#attempts++, RETRY_MS.first, RETRY_MS.max);
-      await sleep(clock, pauseMs, signal).catch(() => {}); // a stop ends the loop
+      await sleepWithBackoff(runtime, this.#attempts++, RETRY_MS, signal).catch(() => {}); // a stop ends the loop
     }
   }
 

@@ -4,8 +4,7 @@
 // alarms of keys that no longer exist.
 import { ALARM_ROWS, type AlarmRoot, NAMED_ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
 import { anySignal } from "../../runtime/abort.ts";
-import { sleep } from "../../runtime/operation.ts";
-import { backoffMs } from "../../runtime/runtime.ts";
+import { sleepWithBackoff } from "../../runtime/operation.ts";
 import { type AlarmSweepOptions, sweepAlarms } from "./alarm-sweep.ts";
 import { AlarmWarner } from "./alarm-warner.ts";
 import type { Logger } from "../../observe/logger.ts";
@@ -106,16 +105,15 @@ export class LeaderAlarms {
   async #ring(followed: FollowedPrefix, root: AlarmRoot): Promise<void> {
     const { prefix, ringers } = followed;
     const { signal } = followed.controller;
-    const { clock, random } = this.options.runtime;
-    const { first, longest } = RESTART_PAUSE_MS;
+    const { runtime } = this.options;
     for (let failures = 0; !signal.aborted; failures++) {
-      const startedAt = clock.now();
+      const startedAt = runtime.clock.now();
       const error = await this.#runRinger(followed, root);
       if (signal.aborted) return;
       ringers.delete(root);
       this.#warner.warnOfFailure("read alarms", prefix, error);
-      if (clock.now() - startedAt > longest) failures = 0;
-      await sleep(clock, backoffMs(random, failures, first, longest), signal).catch(() => {}); // the loop ends
+      if (runtime.clock.now() - startedAt > RESTART_PAUSE_MS.longest) failures = 0;
+      await sleepWithBackoff(runtime, failures, RESTART_PAUSE_MS, signal).catch(() => {}); // the loop ends
     }
   }
 

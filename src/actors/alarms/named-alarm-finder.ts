@@ -2,8 +2,8 @@
 // of a prefix's alarms every 30 s.
 import type { Log } from "../../keys/log.ts";
 import { onAbort } from "../../runtime/abort.ts";
-import { sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import { sleepWithBackoff } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 import type { LogStore } from "../../store/ports.ts";
 import { NAMED_ALARM_ROWS } from "./stored-alarm.ts";
 import { readAlarmRows } from "./alarm-rows.ts";
@@ -43,7 +43,6 @@ export class NamedAlarmFinder {
   /** Resolves when the prefix has a named alarm, or the signal has aborted. Never rejects. */
   async find(): Promise<void> {
     const { runtime, prefix, log, warner, signal } = this.options;
-    const { first, longest } = RETRY_PAUSE_MS;
     const leave = onAbort(signal, () => this.readAgain());
     for (let failures = 0; !signal.aborted;) {
       try {
@@ -51,8 +50,7 @@ export class NamedAlarmFinder {
         failures = 0;
       } catch (error) {
         if (!signal.aborted) warner.warnOfFailure("read alarms", prefix, error);
-        const pauseMs = backoffMs(runtime.random, failures++, first, longest);
-        await sleep(runtime.clock, pauseMs, signal).catch(() => {}); // the loop ends
+        await sleepWithBackoff(runtime, failures++, RETRY_PAUSE_MS, signal).catch(() => {}); // the loop ends
       }
     }
     leave();

@@ -4,13 +4,13 @@ import { askLeader } from "../../leader/call-leader.ts";
 import { acquireWithin } from "../../portable/claims/held-claim.ts";
 import { RenewedClaims } from "../../lease/renewed-claims.ts";
 import { reportedLeaseMs } from "../../lease/timing.ts";
-import { Operation, sleep } from "../../runtime/operation.ts";
+import { Operation, sleepWithBackoff } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
-import { backoffMs, type CallOptions } from "../../runtime/runtime.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
 import { checkName } from "../../limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "../../api/checks/locks.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
-import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";
+import { isOfHold, LEASE_PREFIX } from "./lease-grants.ts";
 import { keyOf } from "./local-permits.ts";
 import { isAmong, PermitRenewer, renewAtLeader } from "./permit-renewer.ts";
 import type { SemaphoreContext } from "./context.ts";
@@ -104,7 +104,7 @@ export class PermitLeases {
 
   async #acquire(request: LeaseRequest, call: CallOptions, mayQueue: boolean): Promise<number> {
     const { semaphore, limit, owner, hold = "" } = request;
-    const { clock, random } = this.options.runtime;
+    const { runtime } = this.options;
     checkSemaphore(semaphore, limit);
     checkName(owner, "owner");
     if (hold.length > MAX_HOLD_LENGTH) {
@@ -114,7 +114,7 @@ export class PermitLeases {
     using operation = this.#begin(semaphore, call);
     let suffix = "";
     for (let attempt = 0; ; attempt++) {
-      const grant = LEASE_PREFIX + (hold === "" ? random.id() : hold + suffix);
+      const grant = LEASE_PREFIX + (hold === "" ? runtime.random.id() : hold + suffix);
       const claim = { semaphore, owner, grant };
       const known = this.#knownGrant(claim);
       const isKnown = known !== null && isOfHold(known, hold);
@@ -134,11 +134,10 @@ export class PermitLeases {
         // The client repeated a broken call, and the node of that call has withdrawn the grant of both.
         const isWithdrawn = HedgerowError.is(error, "canceled") && operation.ended === null;
         if (!isWithdrawn || hold === "" || hold.length > MAX_SUFFIXED_LENGTH) throw error;
-        suffix = `/${random.id().slice(-SUFFIX_LENGTH)}`;
+        suffix = `/${runtime.random.id().slice(-SUFFIX_LENGTH)}`;
       }
       if (!mayQueue) throw new HedgerowError("taken", "the owner has another call: wait for it");
-      const { first, longest } = PAUSE_MS;
-      await sleep(clock, backoffMs(random, attempt, first, longest), operation.signal);
+      await sleepWithBackoff(runtime, attempt, PAUSE_MS, operation.signal);
     }
   }
 

@@ -1,5 +1,5 @@
-import { sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import { sleepWithBackoff } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 
 /** Pauses in milliseconds: doubled from the first to the longest, so a restarted node is found within a second. */
 export const PAUSE_MS = { first: 50, longest: 1_000 };
@@ -11,8 +11,7 @@ export function retryPause(
   runtime: Runtime,
   failures: number,
   signal: AbortSignal,
-  { first, longest } = PAUSE_MS,
+  pauseMs = PAUSE_MS,
 ): Promise<void> {
-  const ms = backoffMs(runtime.random, failures, first, longest);
-  return sleep(runtime.clock, ms, signal).catch(() => {});
+  return sleepWithBackoff(runtime, failures, pauseMs, signal).catch(() => {});
 }

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
-import { type Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Clock, type Runtime } from "../../runtime/runtime.ts";
+import { type Operation, sleepWithBackoff } from "../../runtime/operation.ts";
+import type { Clock, Runtime } from "../../runtime/runtime.ts";
 import type { LookupOptions } from "../../store/ports.ts";
 import { lastingOutageError } from "./lasting-outage.ts";
 
@@ -154,21 +154,20 @@ export function isOutage(error: unknown): error is HedgerowError {
 
 /** Repeats a read while the store does not respond, for up to `maxOutageMs`. Throws its other errors. */
 export async function readDespiteOutages<T>(
-  { clock, random }: Runtime,
+  runtime: Runtime,
   operation: Operation,
   read: () => Promise<T>,
   maxOutageMs = Infinity,
 ): Promise<T> {
-  const giveUpAt = clock.now() + maxOutageMs;
+  const giveUpAt = runtime.clock.now() + maxOutageMs;
   for (let attempt = 0; ; attempt++) {
     try {
       return await operation.race(read());
     } catch (error) {
       if (!isOutage(error)) throw error;
       // The first read may have spent that time in a queue.
-      if (attempt > 0 && clock.now() >= giveUpAt) throw lastingOutageError(error);
-      const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);
-      await sleep(clock, pauseMs, operation.signal);
+      if (attempt > 0 && runtime.clock.now() >= giveUpAt) throw lastingOutageError(error);
+      await sleepWithBackoff(runtime, attempt, PAUSE_MS, operation.signal);
     }
   }
 }

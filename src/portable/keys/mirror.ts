@@ -4,8 +4,8 @@ import { type ErrorCode, errorFields, HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
 import { anySignal } from "../../runtime/abort.ts";
-import { Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Runtime, type Timer } from "../../runtime/runtime.ts";
+import { Operation, sleepWithBackoff } from "../../runtime/operation.ts";
+import type { Runtime, Timer } from "../../runtime/runtime.ts";
 import type { Mirror, MirrorChange, MirrorOptions, WatchBatch } from "../../api/watches.ts";
 import { MirrorCallbacks } from "./mirror-callbacks.ts";
 
@@ -189,10 +189,9 @@ class WatchMirror implements Mirror {
 
   /** Resolves to false if the mirror is closed or its source stops first. */
   async #backOff(earlierFailures: number): Promise<boolean> {
-    const { clock, random } = this.source.runtime;
-    const pauseMs = backoffMs(random, earlierFailures, PAUSE_MS.first, PAUSE_MS.longest);
-    const ended = anySignal(this.#closed.signal, this.source.shutdown);
-    await sleep(clock, pauseMs, ended.signal).catch(() => {}); // only an abort rejects
+    const { runtime, shutdown } = this.source;
+    const ended = anySignal(this.#closed.signal, shutdown);
+    await sleepWithBackoff(runtime, earlierFailures, PAUSE_MS, ended.signal).catch(() => {}); // only an abort rejects
     ended.leave();
     return !ended.signal.aborted;
   }

@@ -1,13 +1,13 @@
 import { HedgerowError, messageOf } from "../../errors.ts";
-import { type Operation, sleep } from "../../runtime/operation.ts";
+import { type Operation, sleepWithBackoff } from "../../runtime/operation.ts";
 import { shellWord } from "../../runtime/printed-command.ts";
-import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 import { callOptions, makeGoogleClient } from "./client.ts";
 import { Grpc, grpcCode, spannerError } from "./errors.ts";
 import type { DatabasePath } from "./path.ts";
 
 /** Back-off between two polls of a long-running operation, in milliseconds. */
-const POLL_MS = { first: 100, last: 5_000 };
+const POLL_MS = { first: 100, longest: 5_000 };
 
 /** A long-running operation of Spanner. */
 interface Work {
@@ -102,15 +102,13 @@ export class Admin {
 
   /** Waits until Spanner has done the work, and closes the client. */
   async #finish(client: GoogleClient, start: Start): Promise<void> {
-    const { clock, random } = this.runtime;
     const { operation } = this;
     try {
       const call = callOptions(operation, false);
       this.#hasStarted = true;
       const [work] = await operation.race(start(call));
       for (let attempt = 0; !work.latestResponse.done; attempt++) {
-        const pauseMs = backoffMs(random, attempt, POLL_MS.first, POLL_MS.last);
-        await sleep(clock, pauseMs, operation.signal);
+        await sleepWithBackoff(this.runtime, attempt, POLL_MS, operation.signal);
         await operation.race(work.getOperation()).catch((error: unknown) => {
           if (grpcCode(error) !== Grpc.UNAVAILABLE) throw error; // the operation continues anyway
         });

@@ -1,7 +1,7 @@
 import type { protos } from "@google-cloud/spanner-api";
 import { HedgerowError } from "../../errors.ts";
-import { Operation, sleep } from "../../runtime/operation.ts";
-import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
+import { Operation, sleepWithBackoff } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 import { callOptions, type SpannerClient } from "./client.ts";
 import {
   Grpc,
@@ -191,7 +191,7 @@ export class SpannerTransaction {
    * Commits the transaction. Without a response, sends the same commit again: Spanner executes it once, and responds
    * each time.
    */
-  async #commitWithRetries({ clock, random }: Runtime): Promise<number> {
+  async #commitWithRetries(runtime: Runtime): Promise<number> {
     const transactionId = this.#selector?.id;
     if (transactionId === undefined) return this.commitOnce(this.#mutations); // nothing was read
     for (let sent = 0; ; sent++) {
@@ -203,8 +203,7 @@ export class SpannerTransaction {
           this.#committing = !isAborted(error) && grpcCode(error) !== Grpc.ALREADY_EXISTS;
         if (!this.#committing || !mayStillCommit(error) || this.operation.ended !== null)
           throw error;
-        const pauseMs = backoffMs(random, sent, REPLAY_PAUSE_MS.first, REPLAY_PAUSE_MS.longest);
-        await sleep(clock, pauseMs, this.operation.signal);
+        await sleepWithBackoff(runtime, sent, REPLAY_PAUSE_MS, this.operation.signal);
       }
     }
   }
@@ -228,12 +227,12 @@ export class SpannerTransaction {
   }
 
   /** Returns whether the transaction certainly cannot be committed any more. */
-  async #rollBack({ clock, random }: Runtime, closed: AbortSignal): Promise<boolean> {
+  async #rollBack(runtime: Runtime, closed: AbortSignal): Promise<boolean> {
     const request = { session: this.session, transactionId: this.#selector?.id ?? null };
     const call = { timeout: ROLLBACK_TIMEOUT_MS, retry: null };
     // A commit that was sent may arrive at any time, until Spanner has confirmed the rollback.
     const limitMs = this.#committing ? Infinity : ROLLBACK_MS;
-    using operation = new Operation(clock, "roll back", {}, limitMs, closed);
+    using operation = new Operation(runtime.clock, "roll back", {}, limitMs, closed);
     for (let tries = 0; operation.ended === null; tries++) {
       try {
         await this.clients.use(operation, (client) => client.rollback(request, call));
@@ -244,7 +243,7 @@ export class SpannerTransaction {
         if (isCommitCalled ? await this.#hasCommitEnded(operation) : !mayStillCommit(error))
           return true;
       }
-      await sleep(clock, backoffMs(random, tries, REPLAY_PAUSE_MS.first, REPLAY_PAUSE_MS.longest));
+      await sleepWithBackoff(runtime, tries, REPLAY_PAUSE_MS);
     }
     return false;
   }

@@ -3,8 +3,8 @@ import { existsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { silentLogger } from "../../observe/logger.ts";
-import { sleep } from "../../runtime/operation.ts";
-import { backoffMs, machineBootId } from "../../runtime/runtime.ts";
+import { sleepWithBackoff } from "../../runtime/operation.ts";
+import { machineBootId } from "../../runtime/runtime.ts";
 import type { OpenOptions, TableNames } from "../adapter.ts";
 import { DEFAULT_TIMEOUT_MS } from "../calls.ts";
 import { checkSetting, checkTableNames } from "../argument-checks.ts";
@@ -85,7 +85,7 @@ async function prepareFile(
   path: string,
   { runtime, signal, lockedMs = DEFAULT_TIMEOUT_MS, ...tables }: SqliteOptions,
 ): Promise<void> {
-  const { clock, random } = runtime;
+  const { clock } = runtime;
   const deadline = clock.now() + lockedMs;
   for (let attempt = 0; ; attempt++) {
     try {
@@ -109,7 +109,7 @@ async function prepareFile(
           `SQLite file ${path} stays locked by ${describeLockHolder(path)}: let that finish, or end it`,
         );
       }
-      await sleep(clock, backoffMs(random, attempt, 1, 50), signal);
+      await sleepWithBackoff(runtime, attempt, { first: 1, longest: 50 }, signal);
     }
   }
 }

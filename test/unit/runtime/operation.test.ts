@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import { Operation, sleep } from "../../../src/runtime/operation.ts";
+import { Operation, sleep, sleepWithBackoff } from "../../../src/runtime/operation.ts";
 import { backoffMs } from "../../../src/runtime/runtime.ts";
 import { Machine } from "../../simulation/world/machine.ts";
 import { Prng } from "../../simulation/world/prng.ts";
@@ -92,4 +92,20 @@ test("back-off doubles up to its maximum, minus a random part of up to a half", 
     expect(pause).toBeLessThanOrEqual(full);
     expect(pause).toBeGreaterThan(full / 2 - 1e-9);
   }
+});
+
+test("a sleep with back-off draws one number, and ends after that pause or with the signal's reason", async () => {
+  const { scheduler, clock } = world();
+  const [random, twin] = [new Prng(1), new Prng(1)];
+  const runtime = { clock, random: { next: () => random.next(), id: () => "" } };
+  const range = { first: 20, longest: 500 };
+  const pauseMs = backoffMs(twin, 2, range.first, range.longest);
+  const sleeping = sleepWithBackoff(runtime, 2, range);
+  expect(random.next()).toBe(twin.next());
+  scheduler.runUntil(pauseMs - 1);
+  expect(Bun.peek.status(sleeping)).toBe("pending");
+  scheduler.runUntil(pauseMs + 1);
+  expect(Bun.peek.status(sleeping)).toBe("fulfilled");
+  const signal = AbortSignal.abort(new Error("enough"));
+  await expect(sleepWithBackoff(runtime, 0, range, signal)).rejects.toThrow("enough");
 });

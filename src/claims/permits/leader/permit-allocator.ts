@@ -2,8 +2,8 @@ import { errorFields, HedgerowError } from "../../../errors.ts";
 import type { HeldLease } from "../../../lease/lease.ts";
 import { RESERVATION_MS } from "../../../lease/wait-ids.ts";
 import type { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
-import { sleep } from "../../../runtime/operation.ts";
-import { backoffMs, type Timer } from "../../../runtime/runtime.ts";
+import { sleep, sleepWithBackoff } from "../../../runtime/operation.ts";
+import type { Timer } from "../../../runtime/runtime.ts";
 import type { AcquireOutcome, Permit, PermitChange, SemaphoreStore } from "../../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
 import type { PermitWaiter, PermitRef } from "./permit-queue.ts";
@@ -263,7 +263,6 @@ export class PermitAllocator {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.options.runtime;
     this.#running = true;
     // After the end of the term, `end` fails the callers.
     for (let busy = true; (busy || this.#again) && this.term.claim() !== null;) {
@@ -275,8 +274,7 @@ export class PermitAllocator {
         busy = this.#onFailure(HedgerowError.from(error));
       }
       if (busy && !this.#fresh && this.#failures > 0) {
-        const pauseMs = backoffMs(random, this.#failures - 1, PAUSE_MS.first, PAUSE_MS.longest);
-        await sleep(clock, pauseMs);
+        await sleepWithBackoff(this.options.runtime, this.#failures - 1, PAUSE_MS);
       }
     }
     this.#running = false;

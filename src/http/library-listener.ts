@@ -1,5 +1,5 @@
 import { usageError } from "../errors.ts";
-import type { CheckedOptions } from "../node/options/options.ts";
+import type { CheckedOptions } from "../node/options/check-options.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { TrustedProxies } from "./access/trusted-proxies.ts";
 import { ClientListeners } from "./client-listeners.ts";

@@ -6,7 +6,7 @@ import { ClusterId } from "../peers/cluster-id.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Store } from "../store/ports.ts";
 import { RESTORE_HOLD_SETTING } from "../store/restore-hold.ts";
-import type { CheckedOptions } from "./options/options.ts";
+import type { CheckedOptions } from "./options/check-options.ts";
 
 type FindOptions = CheckedOptions & { readonly needsShards?: boolean };
 

@@ -27,7 +27,7 @@ import type { NodeConfig } from "./config.ts";
 import { type ClientParts, Core, type NodeDependencies } from "./core.ts";
 import { NodeCounts } from "./metrics/counts.ts";
 import type { GoNodes, GoNodesOptions } from "./go-nodes.ts";
-import type { CheckedOptions } from "./options/options.ts";
+import type { CheckedOptions } from "./options/check-options.ts";
 import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
 import { ProcessNode } from "./process-nodes.ts";

@@ -10,7 +10,7 @@ import type { Runtime } from "../runtime/runtime.ts";
 import { findAdapter } from "../store/open.ts";
 import { type PeerAddress, resolvePeerAddress, splitAddress } from "./address.ts";
 import type { GoNodes } from "./go-nodes.ts";
-import type { CheckedOptions } from "./options/options.ts";
+import type { CheckedOptions } from "./options/check-options.ts";
 
 /** The open endpoint for requests from peers: a listener, or an entry in a memory network. */
 export interface OpenEndpoint {

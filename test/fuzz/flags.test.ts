@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { resolveFlags } from "../../src/cli/flag.ts";
 import { splitAddress } from "../../src/node/address.ts";
-import { checkOptions } from "../../src/node/options/options.ts";
+import { checkOptions } from "../../src/node/options/check-options.ts";
 import { adapterFor } from "../../src/store/open.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { expectUsageError, specs, typed } from "./kit/typed.ts";

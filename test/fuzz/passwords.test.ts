@@ -3,7 +3,7 @@ import { type Environment, environmentName, flagName } from "../../src/cli/flag.
 import { runProgram } from "../../src/cli/program.ts";
 import { createClient } from "../../src/client/client.ts";
 import { Hedgerow } from "../../src/index.ts";
-import { checkOptions } from "../../src/node/options/options.ts";
+import { checkOptions } from "../../src/node/options/check-options.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { cliKit } from "../kit/cli/cli-kit.ts";
 import { freePort } from "../kit/ports.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { runProgram } from "../../../src/cli/program.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
-import { checkOptions } from "../../../src/node/options/options.ts";
+import { checkOptions } from "../../../src/node/options/check-options.ts";
 import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { startStateNode } from "./transfer/transfer-kit.ts";

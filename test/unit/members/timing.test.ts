@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { checkOptions } from "../../../src/node/options/options.ts";
+import { checkOptions } from "../../../src/node/options/check-options.ts";
 import {
   FAST_PROFILE,
   LAN_PROFILE,

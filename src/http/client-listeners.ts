@@ -2,7 +2,7 @@ import { hostname } from "node:os";
 import { usageError } from "../errors.ts";
 import { advertisedIp, machineInterfaces, splitAddress } from "../node/address.ts";
 import type { HedgerowNode } from "../api/node.ts";
-import type { ClientParts } from "../node/core.ts";
+import type { ClientParts } from "../node/client-parts.ts";
 import type { Logger } from "../observe/logger.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";

@@ -1,5 +1,5 @@
 import { ActorService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import { withPassedCallers } from "../../owners/callers.ts";

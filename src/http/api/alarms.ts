@@ -1,7 +1,7 @@
 import { usageError } from "../../errors.ts";
 import { type AlarmPhase, HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../actors/alarms/listed-alarm.ts";
 import { checkChangedPrefix } from "./check-changed-prefix.ts";

@@ -5,7 +5,7 @@ import type { AttachServer } from "../../attach/attach-server.ts";
 import type { OutboxResponse } from "../../attach/outbox.ts";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService, type WatchAttachmentRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { toConnectError } from "../../rpc/errors.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
 import { type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";

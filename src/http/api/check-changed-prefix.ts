@@ -1,6 +1,6 @@
 import { partialPrefixProblem } from "../../api/checks/keys.ts";
 import { usageError } from "../../errors.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 
 interface PrefixRequest {
   readonly prefix: string;

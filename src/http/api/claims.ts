@@ -8,7 +8,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkWaitId, type WaitIds } from "../../lease/wait-ids.ts";
 import type { LockLease, LockLeaseRequest } from "../../claims/locks/lock-leases.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import type { LeaseRequest } from "../../claims/permits/permit-leases.ts";
 

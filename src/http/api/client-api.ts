@@ -27,7 +27,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { ProcessReport } from "../../node/reports/process-reporter.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { passedCallers, withPassedCallers } from "../../owners/callers.ts";

@@ -1,6 +1,6 @@
 import { InboxService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { checkChangedPrefix } from "./check-changed-prefix.ts";

@@ -3,7 +3,7 @@ import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { usageError } from "../../errors.ts";
 import { HedgerowService, ScheduleService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MIN_KEEP_MS } from "../../keys/expiry/timeline.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { needsStoreError } from "../../node/no-store.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";

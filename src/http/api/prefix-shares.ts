@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { PrefixGate } from "../../concurrency/prefix-gate.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { passedCallers } from "../../owners/callers.ts";
 import { CLIENT_METHODS } from "../../rpc/client-services.ts";
 import type { PeerRoute } from "../../rpc/port.ts";

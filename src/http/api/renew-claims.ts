@@ -3,7 +3,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { DEFAULT_LOCK_LEASE_MS } from "../../api/checks/locks.ts";
 import { HedgerowError } from "../../errors.ts";
 import { HedgerowService, type RenewClaimsRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { RENEW_CLAIMS } from "../../rpc/client-services.ts";
 import { publicError } from "../../rpc/errors.ts";
 import { MAX_CLAIMS } from "../../claims/permits/leader/semaphore-server.ts";

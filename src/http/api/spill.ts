@@ -13,7 +13,7 @@ import type {
 import type { HedgerowNode } from "../../api/node.ts";
 import type { SpillBatch, SpillLimits, SpillStore, SpillWriter } from "../../api/spill.ts";
 import { publicError } from "../../rpc/errors.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { openSpill } from "../../node/spill/open-spill.ts";
 import { limitsFromWire, statusToWire } from "../../node/spill/spill-wire.ts";
 import { refuseHandle } from "../../api/checks/spill-handle.ts";

@@ -16,7 +16,7 @@ import type { ReadResponse } from "../../messaging/endpoint/read-responses.ts";
 import type { StreamEndpoint } from "../../messaging/endpoint/stream-endpoint.ts";
 import { checkMetadata } from "../../messaging/streams.ts";
 import { addressIn } from "../../node/call-forwarder.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { currentTraceRunner } from "../../observe/trace-context.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import { type PeerRoute, type Replies, serve, type ServedCall } from "../../rpc/port.ts";

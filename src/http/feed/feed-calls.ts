@@ -8,7 +8,7 @@ import type {
   SubscribeResponseSchema,
   WatchFeedRequest,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { bearerToken } from "../access/access.ts";

@@ -2,7 +2,7 @@ import type { RunInfo } from "../../api/schedules.ts";
 import type { AttachServer } from "../../attach/attach-server.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { checkKey } from "../../limits.ts";
-import type { ClientParts } from "../../node/core.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import { isAlarmName } from "../../portable/actors/alarm-policies.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";

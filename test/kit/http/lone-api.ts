@@ -6,7 +6,7 @@ import { BatchSizes } from "../../../src/node/metrics/batch-sizes.ts";
 import { CallForwarder } from "../../../src/node/call-forwarder.ts";
 import { FeedDirectory } from "../../../src/node/feed-directory.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
-import type { ClientParts } from "../../../src/node/core.ts";
+import type { ClientParts } from "../../../src/node/client-parts.ts";
 import { SpillCalls } from "../../../src/node/spill/spill-calls.ts";
 import { Spill } from "../../../src/spill/spill.ts";
 import { InboxAdmin } from "../../../src/actors/inbox/admin/inbox-admin.ts";

@@ -32,6 +32,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["node"],
   ["http", "hedge-peers"],
   ["client"],
+  ["open-node.ts"],
   ["hedgerow.ts", "testing", "socket-io", "launcher"],
   ["sidecar"],
   ["cli"],

@@ -31,7 +31,7 @@ test("only one file imports the protocol, and loads it late", async () => {
   const users = sources.filter((source) =>
     importsOf(source).some((to) => /\/hedge-peers\//.test(to)),
   );
-  expect(users.map(({ path }) => path)).toEqual(["src/hedgerow.ts"]);
+  expect(users.map(({ path }) => path)).toEqual(["src/open-node.ts"]);
   expect(users[0]?.text.match(/.*\/hedge-peers\/.*/g)).toEqual([
     expect.stringContaining("await import("),
   ]);

@@ -2,7 +2,8 @@
 // handlers that led to it. DESIGN.md has the rules.
 
 import { usageError } from "../errors.ts";
-import { AsyncContext, isAwaitedBy } from "../runtime/async-context.ts";
+import { isAwaitedBy } from "../portable/work/stack-tag.ts";
+import { AsyncContext } from "../runtime/async-context.ts";
 import { truncate } from "../runtime/truncate.ts";
 
 /** The header in which a service gets the callers of a message, and passes them on to `SendToOwner`. */

@@ -1,8 +1,5 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
 
-/** Maximum async functions between a caller and the function that `isAwaitedBy` looks for. */
-const MAX_FRAMES = 64;
-
 /**
  * A value that follows the running code across awaits. Loads node:async_hooks at the first `run`, not at the start.
  * Where that is impossible, as in browsers and before Node 20.16, the value is always undefined.
@@ -38,17 +35,4 @@ export function inCurrentContext<T>(work: () => Promise<T>): () => Promise<T> {
     start();
     return result;
   };
-}
-
-/**
- * Whether an async function with this name awaits the caller. Reads the async stack trace, which follows `await` and
- * `Promise.all`, but not `then`. So true is certain, and false is not.
- */
-export async function isAwaitedBy(name: string): Promise<boolean> {
-  await null; // the callers reach their awaits
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = MAX_FRAMES;
-  const { stack } = new Error("trace");
-  Error.stackTraceLimit = stackTraceLimit;
-  return String(stack).includes(`async ${name} (`);
 }

@@ -1,3 +1,4 @@
+// Finds out who awaits the running code. An async context cannot: see "Closing" in client/DESIGN.md.
 // A stack trace names the functions that await the running code, but not their arguments, and Bun shows no computed names.
 // So a tag spells its number with a chain of functions: one for each binary digit, and one that ends the number.
 
@@ -71,10 +72,20 @@ export class StackTag {
 
 /** The digits of each tag whose work awaits the running code. */
 export function awaitingTags(): string[] {
+  const frames = asyncStackTrace().match(FRAME_IN_TRACE) ?? [];
+  return frames.join("").split("End").slice(0, -1);
+}
+
+/** Whether an async function with this name awaits the caller. As with a tag, true is certain, and false is not. */
+export async function isAwaitedBy(name: string): Promise<boolean> {
+  await null; // the callers reach their awaits
+  return asyncStackTrace().includes(`async ${name} (`);
+}
+
+function asyncStackTrace(): string {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = MAX_FRAMES;
   const { stack } = new Error("trace");
   Error.stackTraceLimit = stackTraceLimit;
-  const frames = String(stack).match(FRAME_IN_TRACE) ?? [];
-  return frames.join("").split("End").slice(0, -1);
+  return String(stack);
 }

@@ -25,3 +25,12 @@ test("a function that throws at once leaves no mark", () => {
   expect(() => tag.run(fail)).toThrow("failing on purpose");
   expect(tag.isCaller).toBe(false);
 });
+
+test("a timer that running work has only created is no caller", async () => {
+  const tag = new StackTag();
+  const work = async () => {
+    const inTimer = await new Promise((resolve) => setTimeout(() => resolve(tag.isCaller), 0));
+    return { inTimer, inWork: tag.isCaller };
+  };
+  expect(await tag.run(work)).toEqual({ inTimer: false, inWork: true });
+});

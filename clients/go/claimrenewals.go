@@ -27,10 +27,9 @@ func (c *Client) renewClaims(p policy, claims []*claim) ([]renewalOutcome, error
 		result := e.api.(*sharingAPI).renewals.sendBatchOfOne(ctx, "RenewClaims", request)
 		return result, result.err
 	})
-	if err != nil && asError(err).isTransient() && !asError(err).isWebPage() {
+	if err != nil && !asError(err).needsOwnCalls() && !asError(err).isWebPage() {
 		return nil, err
 	}
-	// After an error that no outage explains, each claim must get its own error, with its own token.
 	if err != nil || result.sendAlone || proto.Unmarshal(result.response, response) != nil {
 		return nil, errRenewAlone
 	}

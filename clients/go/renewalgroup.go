@@ -17,7 +17,7 @@ const (
 	maxDuplicateWeight = 256
 	// A duplicate weighs its number of claims divided by this number, rounded up.
 	claimsPerWeight = 64
-	// Time without shared requests after a node or proxy has refused one. In a rollout a newer node follows soon.
+	// Time without shared requests after a node or proxy has refused one.
 	renewalsRefusedTime = 10 * time.Second
 )
 

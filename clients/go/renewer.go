@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// Above this number of claims of one kind, they share requests. Users' fakes and token functions know the calls of fewer.
-const maxUnsharedClaims = 16
-
 // renewer renews all locks, permits and attempts of a client. It puts each claim into a group, which one request renews.
 // src/client/lease/DESIGN.md has the rules.
 type renewer struct {
@@ -67,7 +64,7 @@ func (r *renewer) removeLocked(cl *claim) {
 
 // sharedRenewalsOf returns the method of the claim's next renewal, or nil if that is the claim's own call.
 func (k *claimKind) sharedRenewalsOf(cl *claim, now time.Time) *sharedRenewals {
-	if k.count <= maxUnsharedClaims || cl.needsOwnCall || now.Before(k.refusedUntil) {
+	if cl.needsOwnCall || now.Before(k.refusedUntil) {
 		return nil
 	}
 	return cl.grant.shared

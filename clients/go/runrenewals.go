@@ -1,7 +1,6 @@
 package hedgerow
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -12,17 +11,19 @@ var runRenewals = &sharedRenewals{maxSharedRuns, (*Client).renewRuns}
 
 // renewRuns renews attempts by RenewRuns.
 func (c *Client) renewRuns(p policy, claims []*claim) ([]renewalOutcome, error) {
-	if c.schedules.runService.isRefused() {
-		return nil, errRenewAlone
-	}
 	request := &pb.RenewRunsRequest{}
 	for _, cl := range claims {
 		request.Runs = append(request.Runs, cl.grant.renewal.(*pb.RenewRunRequest))
 	}
 	defer c.schedules.measureRenewal(time.Now())
-	response, err := callRunService(context.Background(), c.schedules.runService, p, pb.RunServiceClient.RenewRuns, request)
+	response, err := callEndpoints(context.Background(), c, p, func(ctx context.Context, e *endpoint) (*pb.RenewRunsResponse, error) {
+		return e.runs.RenewRuns(ctx, request)
+	})
+	if err != nil && !asError(err).needsOwnCalls() {
+		return nil, err
+	}
 	if len(response.GetRenewals()) < len(claims) {
-		return nil, cmp.Or(err, errRenewAlone)
+		return nil, errRenewAlone
 	}
 	outcomes := make([]renewalOutcome, len(claims))
 	for position, renewal := range response.Renewals[:len(claims)] {

@@ -2,7 +2,6 @@ package hedgerow
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -16,8 +15,7 @@ import (
 // still has space is aborted, and its schedules are sent again with the new ones. Otherwise each schedule would soon
 // have a request of its own.
 type runWaits struct {
-	runService *runServiceCalls
-	logger     *slog.Logger
+	client *Client
 
 	mu     sync.Mutex
 	unsent map[*runWaiter]bool
@@ -32,6 +30,8 @@ type runWaits struct {
 type runWaiter struct {
 	schedule *pb.AcquireRunRequest
 	due      chan struct{}
+	// Set before due closes.
+	isRefused bool
 	// The request that names this schedule. nil while the waiter is in unsent.
 	request *runWaitRequest
 }
@@ -43,16 +43,16 @@ type runWaitRequest struct {
 	isEnded bool
 }
 
-// untilDue returns true when the schedule should call AcquireRun, and false if ctx ends first. It retries failed
-// requests.
-func (w *runWaits) untilDue(ctx context.Context, schedule *pb.AcquireRunRequest) bool {
+// untilDue returns when the schedule should call AcquireRun, or ctx has ended. After a refusal the schedule must wait in an
+// AcquireRun of its own. It retries other failures.
+func (w *runWaits) untilDue(ctx context.Context, schedule *pb.AcquireRunRequest) (isRefused bool) {
 	waiter := &runWaiter{schedule: schedule, due: make(chan struct{})}
 	w.mu.Lock()
 	w.unsent[waiter] = true
 	w.sendWithin(runCollectTime)
 	w.mu.Unlock()
 	if await(ctx, waiter.due) {
-		return true
+		return waiter.isRefused
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -103,9 +103,15 @@ func (w *runWaits) send(ctx context.Context, request *runWaitRequest) {
 	for _, waiter := range request.waiters {
 		message.Schedules = append(message.Schedules, waiter.schedule)
 	}
-	response, err := callRunService(ctx, w.runService, policy{what: "schedules", wait: maxWait}, pb.RunServiceClient.AwaitRuns, message)
-	if w.apply(request, response, err) {
-		w.logger.Warn("a schedule cannot run: trying again", "error", err)
+	p := policy{what: "schedules", wait: maxWait}
+	response, err := callEndpoints(ctx, w.client, p, func(ctx context.Context, e *endpoint) (*pb.AwaitRunsResponse, error) {
+		return e.runs.AwaitRuns(ctx, message)
+	})
+	switch shouldLog := w.apply(request, response, err); {
+	case shouldLog && asError(err).needsOwnCalls():
+		w.client.logger.Warn("the requests that schedules share are refused, so each schedule makes its own", "error", err)
+	case shouldLog:
+		w.client.logger.Warn("a schedule cannot run: trying again", "error", err)
 	}
 }
 
@@ -119,23 +125,25 @@ func (w *runWaits) apply(request *runWaitRequest, response *pb.AwaitRunsResponse
 	}
 	w.end(request)
 	switch {
-	case err != nil:
-		w.sendWithin(scheduleRetryDelay)
-		return w.outage.admit(asError(err))
-	case response == nil: // the node or a proxy refuses AwaitRuns, so each schedule must call AcquireRun itself
-		for _, waiter := range request.waiters {
-			w.markDue(waiter)
-		}
-	default:
+	case err == nil:
 		for _, position := range response.Due {
 			if uint64(position) < uint64(len(request.waiters)) {
 				w.markDue(request.waiters[position])
 			}
 		}
+		w.outage = nil
+		w.sendWithin(0)
+		return false
+	case asError(err).needsOwnCalls():
+		for _, waiter := range request.waiters {
+			waiter.isRefused = true
+			w.markDue(waiter)
+		}
+		w.sendWithin(0)
+	default:
+		w.sendWithin(scheduleRetryDelay)
 	}
-	w.outage = nil
-	w.sendWithin(0)
-	return false
+	return w.outage.admit(asError(err))
 }
 
 // markDue wakes the waiter if it is in w.unsent. The caller must hold w.mu.

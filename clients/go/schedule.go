@@ -194,14 +194,21 @@ func (s *schedule) run(ctx context.Context) error {
 // awaitAttempt waits for the schedule's next attempt, and requests it. It returns nil if the node gives none, as when
 // the wait has timed out, or another process was faster.
 func (s *schedule) awaitAttempt(ctx context.Context) (*grantedAttempt, error) {
-	set := s.client.schedules
-	switch {
-	case s.state == loopNew:
-	case s.state == loopUndeclared || !set.sharesWaits():
+	if s.state == loopUndeclared {
 		return s.requestAttempt(ctx, maxWait)
-	case s.state == loopIdle && !set.waits.untilDue(ctx, s.definition()):
-		return nil, contextError(ctx, s.what, nil)
 	}
+	isRefused := s.state == loopIdle && s.client.schedules.waits.untilDue(ctx, s.definition())
+	// Also after a refusal the limited call comes first. If it fails too, thousands of waits would only open connections.
+	granted, err := s.requestDueAttempt(ctx)
+	if granted != nil || err != nil || !isRefused || hasEnded(ctx) {
+		return granted, err
+	}
+	return s.requestAttempt(ctx, maxWait)
+}
+
+// requestDueAttempt asks for an attempt that is due now, once fewer than maxRunCalls such calls are in progress.
+func (s *schedule) requestDueAttempt(ctx context.Context) (*grantedAttempt, error) {
+	set := s.client.schedules
 	if !set.enterStart(ctx) {
 		return nil, contextError(ctx, s.what, nil)
 	}

@@ -7,8 +7,6 @@ import (
 )
 
 const (
-	// Up to this number of schedules, each waits for its next time with a request of its own. Beyond it they share requests.
-	maxRunsAlone = 16
 	// Maximum schedules in one AwaitRuns, and attempts in one RenewRuns.
 	maxSharedRuns = 250
 	// Time by which a schedule's AwaitRuns is delayed, to collect other schedules that can share the request.
@@ -27,23 +25,19 @@ const (
 // starts of attempts and reports of outcomes. Without the limits, thousands of due schedules would open a connection
 // each. A job counts towards no limit while it runs, so a long job delays no other.
 type scheduleSet struct {
-	runService       *runServiceCalls
 	waits            runWaits
 	starts, finishes callLimit
 
 	mu              sync.Mutex
 	byName          map[string]map[*schedule]context.Context
-	count           int
 	slowUntil       time.Time
 	nextSlowStartAt time.Time
 }
 
 func newScheduleSet(c *Client) *scheduleSet {
-	runService := &runServiceCalls{client: c}
 	return &scheduleSet{
-		runService: runService,
-		waits:      runWaits{runService: runService, logger: c.logger, unsent: map[*runWaiter]bool{}},
-		starts:     make(callLimit, maxRunCalls), finishes: make(callLimit, maxRunCalls),
+		waits:  runWaits{client: c, unsent: map[*runWaiter]bool{}},
+		starts: make(callLimit, maxRunCalls), finishes: make(callLimit, maxRunCalls),
 		byName: map[string]map[*schedule]context.Context{},
 	}
 }
@@ -62,25 +56,15 @@ func (set *scheduleSet) add(ctx context.Context, s *schedule) (isAdded bool) {
 		set.byName[s.name] = map[*schedule]context.Context{}
 	}
 	set.byName[s.name][s] = ctx
-	set.count++
 	return true
 }
 
 func (set *scheduleSet) remove(s *schedule) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	set.count--
 	if delete(set.byName[s.name], s); len(set.byName[s.name]) == 0 {
 		delete(set.byName, s.name)
 	}
-}
-
-// sharesWaits reports whether the schedules wait for their next time together, through set.waits. Otherwise each waits
-// in an AcquireRun of its own.
-func (set *scheduleSet) sharesWaits() bool {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	return set.count > maxRunsAlone && !set.runService.isRefused()
 }
 
 // enterStart waits until the client may start another attempt. It returns false if ctx ends first. After true, the

@@ -8,9 +8,8 @@ import { type ScheduleParts, ScheduleWorker } from "./schedule-worker.ts";
  */
 const MAX_IDLE = 10_000;
 /**
- * A client waits for many schedules in one `AwaitRuns` call, and may pause for up to 100 ms before its next such call.
- * It still counts as waiting for this many milliseconds after a call has ended. Otherwise a deletion during the pause
- * would conclude that no client has the schedule any more.
+ * A client may pause for up to 100 ms before its next `AwaitRuns`. It still counts as waiting for this many milliseconds
+ * after any call has ended. Otherwise a deletion during the pause would conclude that no client has the schedule any more.
  */
 export const SHARED_WAIT_GAP_MS = 300;
 
@@ -20,8 +19,6 @@ interface Entry {
   calls: number;
   /** End of the last call, by the monotonic clock. */
   askedAt: number;
-  /** Whether the last call was an `AwaitRuns`. */
-  wasShared: boolean;
 }
 
 /** A call's hold on a worker. The call disposes of it at its end, and the worker may then be dropped as idle. */
@@ -42,26 +39,25 @@ export class ClientWorkers {
 
   constructor(private readonly parts: ScheduleParts) {}
 
-  use(definition: ScheduleDefinition, { isShared = false } = {}): UsedWorker {
+  use(definition: ScheduleDefinition): UsedWorker {
     const entry =
       this.#entriesOf(definition.name).find(({ worker }) =>
         isSame(worker.definition, definition),
       ) ?? this.#add(definition);
     entry.calls++;
     this.#idle.delete(entry);
-    return { worker: entry.worker, [Symbol.dispose]: () => this.#leave(entry, isShared) };
+    return { worker: entry.worker, [Symbol.dispose]: () => this.#leave(entry) };
   }
 
   wake(name: string): void {
     for (const { worker } of this.#entriesOf(name)) worker.wake();
   }
 
-  /** Whether a client waits at this node for a run of the schedule, or may be between two `AwaitRuns` calls. */
+  /** Whether a client waits at this node for a run of the schedule, or may be about to call `AwaitRuns`. */
   hasWaiter(name: string): boolean {
     const now = this.parts.runtime.clock.now();
     return this.#entriesOf(name).some(
-      ({ calls, askedAt, wasShared }) =>
-        calls > 0 || (wasShared && now - askedAt < SHARED_WAIT_GAP_MS),
+      ({ calls, askedAt }) => calls > 0 || now - askedAt < SHARED_WAIT_GAP_MS,
     );
   }
 
@@ -84,13 +80,12 @@ export class ClientWorkers {
   #add(definition: ScheduleDefinition): Entry {
     this.parts.monitor.onDeclared(definition);
     const worker = new ScheduleWorker(definition, "", this.parts);
-    const entry = { worker, calls: 0, askedAt: 0, wasShared: false };
+    const entry = { worker, calls: 0, askedAt: 0 };
     this.#byName.set(definition.name, [...this.#entriesOf(definition.name), entry]);
     return entry;
   }
 
-  #leave(entry: Entry, isShared: boolean): void {
-    entry.wasShared = isShared;
+  #leave(entry: Entry): void {
     entry.askedAt = this.parts.runtime.clock.now();
     if (--entry.calls > 0) return;
     this.#idle.add(entry);

@@ -61,7 +61,7 @@ export class DueWaits {
     const due: number[] = [];
     const pending = new Map<number, ScheduleWorker>();
     for (const [position, { definition, worker: name }] of wanted.entries()) {
-      const { worker } = stack.use(this.workers.use(definition, { isShared: true }));
+      const { worker } = stack.use(this.workers.use(definition));
       pending.set(position, worker);
       const onDue = () => {
         pending.delete(position);

@@ -350,14 +350,6 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "claimsPerWeight",
     },
     {
-      what: "number of claims of one kind above which they share requests",
-      count: 16,
-      why: "Fewer cost little, and users' fakes and token functions know their own calls.",
-      typescript: "claim-kind.ts MAX_UNSHARED_CLAIMS",
-      python: "_claims/renewer.py _MAX_UNSHARED_CLAIMS",
-      go: "maxUnsharedClaims",
-    },
-    {
       what: "maximum claims in one RenewClaims",
       count: 1_000,
       why: "A node renews as many with one statement, or one request to the leader.",
@@ -368,7 +360,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
     {
       what: "time without shared renewals after a refusal",
       ms: 10_000,
-      why: "In a rollout a newer node follows soon.",
+      why: "A proxy gets few useless requests, and its correction is noticed soon.",
       typescript: "renewal-group.ts REFUSED_MS",
       python: "_claims/renewal_group.py _REFUSED",
       go: "renewalsRefusedTime",
@@ -498,14 +490,6 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
   ],
   "many schedules": [
     {
-      what: "schedules that wait with a request each",
-      count: 16,
-      why: "Most programs have fewer, and need no second request for each run.",
-      typescript: "schedules/limits.ts MAX_ALONE",
-      python: "_shared_runs/limits.py MAX_ALONE",
-      go: "maxRunsAlone",
-    },
-    {
       what: "schedules or attempts in one request",
       count: 250,
       why: "With the longest names a request passes nginx's default limit, and a due schedule makes few others wait again.",
@@ -520,14 +504,6 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       typescript: "schedules/limits.ts COLLECT_MS",
       python: "_shared_runs/limits.py COLLECT_TIME",
       go: "runCollectTime",
-    },
-    {
-      what: "time without shared requests for schedules after a refusal",
-      ms: 60_000,
-      why: "A proxy gets few useless requests, and its correction is noticed soon.",
-      typescript: "run-service-calls.ts REFUSED_FOR_MS",
-      python: "run_service_calls.py _REFUSED_TIME",
-      go: "runsRefusedTime",
     },
     {
       what: "attempts that start at once, and outcomes that are reported at once",

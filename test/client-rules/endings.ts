@@ -83,7 +83,6 @@ function caseOf(row: Row, column: Column): Case {
       row === "a signal" ? { call: "closeOnSignal", returns: null } : [],
       COLUMNS[column],
       "job" in ender ? job("ender", `sleep:${ENDING_MS} ${ender.job} sleep:50`) : [],
-      { whenever: "AcquireRun", respond: "nothing" },
       [{ passMs: ENDING_MS }, ...main, { passMs: 16_000 }],
     ],
   };

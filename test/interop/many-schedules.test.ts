@@ -11,7 +11,9 @@ import { JOB_DRIVERS, JobDriver } from "./many-jobs/drivers.ts";
 
 const PATIENCE_MS = 120_000;
 /** As in test/client-rules/constants.ts. */
-const MAX = { alone: 16, starting: 32 };
+const MAX_STARTING = 32;
+/** On a busy machine a grant may be late, and then needs a `RenewRun`. */
+const MAX_LATE_GRANTS = 16;
 const ENDLESS_SECONDS = 3_600;
 
 const commandOf = preparedDrivers(JOB_DRIVERS);
@@ -26,9 +28,9 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
     async () => {
       await using proxy = await startProxy();
       const driver = new JobDriver(commandOf(language), proxy.url, 0, ["idle-", 300, "@yearly"]);
-      const waiting = () => proxy.awaitedTogether.size + (proxy.open.AcquireRun ?? 0);
+      const waiting = () => proxy.awaitedTogether.size;
       await until("all schedules wait", () => waiting() >= 300, PATIENCE_MS);
-      expect(proxy.peak.AcquireRun).toBeLessThanOrEqual(MAX.alone + MAX.starting);
+      expect(proxy.peak.AcquireRun).toBeLessThanOrEqual(MAX_STARTING);
       await until("two requests have all", () => (proxy.open.AwaitRuns ?? 0) <= 2, PATIENCE_MS);
       expect(driver.descriptors).toBeLessThan(150);
       expect(driver.threads).toBeLessThan(50 + navigator.hardwareConcurrency);
@@ -50,7 +52,7 @@ describe.each(Object.keys(JOB_DRIVERS))("%s", (language) => {
       await until("all jobs run", () => driver.begun.size === 80 && renewed() === 80, PATIENCE_MS);
       expect(driver.troubles).toEqual([]);
       expect(proxy.grantsToLose).toBe(0);
-      expect(proxy.renewedAlone.size).toBeLessThanOrEqual(MAX.alone);
+      expect(proxy.renewedAlone.size).toBeLessThanOrEqual(MAX_LATE_GRANTS);
     },
     2 * PATIENCE_MS,
   );

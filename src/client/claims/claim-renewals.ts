@@ -5,7 +5,7 @@ import { RENEW_CLAIMS } from "../../rpc/client-services.ts";
 import { joinBytes } from "../../runtime/join-bytes.ts";
 import type { LeaseOutcome, SharedRenewals } from "../lease/claim-lease.ts";
 import type { Calls } from "../transport/calls.ts";
-import { mayRepeat } from "../transport/retry-rules.ts";
+import { needsOwnCalls } from "../transport/retry-rules.ts";
 
 /** Maximum claims in one RenewClaims. */
 const MAX_GROUP_CLAIMS = 1_000;
@@ -31,8 +31,8 @@ export function claimRenewals(calls: Calls): SharedRenewals<ClaimRenewal> {
         const response = await calls.callInBatch(onlyAt, { method, request, timeoutMs });
         return response === null ? "alone" : outcomesOf(response, claims.length);
       } catch (error) {
-        if (mayRepeat(HedgerowError.from(error), "read")) throw error;
-        return "alone"; // each claim gets its own error, with its own token
+        if (needsOwnCalls(HedgerowError.from(error))) return "alone";
+        throw error;
       }
     },
   };

@@ -1,8 +1,5 @@
 import type { ClaimLease } from "./claim-lease.ts";
 
-/** Above this number of claims of one kind, they share requests. Users' fakes and token functions know the calls of fewer. */
-const MAX_UNSHARED_CLAIMS = 16;
-
 /** A request that was sent soon after its group's previous one, which was still open. */
 export interface Duplicate {
   readonly sentAt: number;
@@ -21,7 +18,6 @@ export class ClaimKind<Group = unknown> {
 
   /** Whether the lease's next renewal is a shared request. */
   shares({ grant, needsOwnCall }: ClaimLease, now: number): boolean {
-    const hasMany = this.count > MAX_UNSHARED_CLAIMS;
-    return hasMany && grant.shared !== undefined && !needsOwnCall && now >= this.refusedUntil;
+    return grant.shared !== undefined && !needsOwnCall && now >= this.refusedUntil;
   }
 }

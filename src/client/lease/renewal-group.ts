@@ -20,7 +20,7 @@ const MAX_OPEN_REQUESTS = 16;
 const MAX_DUPLICATE_WEIGHT = 256;
 /** A duplicate weighs its number of claims divided by this number, rounded up. */
 const CLAIMS_PER_WEIGHT = 64;
-/** Milliseconds without shared requests after a node or proxy has refused one. In a rollout a newer node follows soon. */
+/** Milliseconds without shared requests after a node or proxy has refused one. */
 const REFUSED_MS = 10_000;
 
 /** The state that all groups of a client share. */

@@ -64,7 +64,6 @@ export class ClientSchedules {
   constructor(private readonly options: ClientSchedulesOptions) {
     this.#shared = new SharedRuns({
       ...options,
-      scheduleCount: () => this.#loops.size,
       onRetry: (error) => options.warner.warn("schedule", CANNOT_RUN, errorFields(withFix(error))),
     });
   }

@@ -4,8 +4,6 @@
 export const POLL_TIMEOUT_MS = 25_000;
 /** Milliseconds before a schedule sends a failed request again. */
 export const RETRY_MS = 1_000;
-/** Up to this many schedules each wait in a request of their own. Beyond that, they share requests. */
-export const MAX_ALONE = 16;
 /** Maximum schedules in one shared request: an `AwaitRuns` waits for them, and a `RenewRuns` renews their locks. */
 export const MAX_SHARED = 250;
 /** Milliseconds for which an idle schedule waits for others that can share its request. */

@@ -4,25 +4,27 @@ import { HedgerowError } from "../../errors.ts";
 import { type RenewRunRequestSchema, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { RenewalMeter } from "../../portable/claims/renewal-meter.ts";
 import type { SharedRenewals } from "../lease/claim-lease.ts";
+import type { Calls } from "../transport/calls.ts";
+import { needsOwnCalls } from "../transport/retry-rules.ts";
 import { MAX_SHARED } from "./limits.ts";
-import type { RunServiceCalls } from "./run-service-calls.ts";
 
 /** Renews attempts by RenewRuns. */
 export function runRenewals(
-  runService: RunServiceCalls,
+  calls: Calls,
   meter: RenewalMeter,
 ): SharedRenewals<MessageInitShape<typeof RenewRunRequestSchema>> {
   return {
     maxClaims: MAX_SHARED,
     async send(runs, call) {
-      if (runService.isRefused) return "alone";
-      const response = await meter.measure(
-        runService.call(RunService.method.renewRuns, { runs }, call),
-      );
-      if (response === null) return "alone";
-      return response.renewals.map(({ lease, lost, error }) =>
-        lease ? durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error),
-      );
+      try {
+        const response = calls.unary(RunService.method.renewRuns, { runs }, call);
+        return (await meter.measure(response)).renewals.map(({ lease, lost, error }) =>
+          lease ? durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error),
+        );
+      } catch (error) {
+        if (needsOwnCalls(HedgerowError.from(error))) return "alone";
+        throw error;
+      }
     },
   };
 }

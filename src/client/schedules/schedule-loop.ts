@@ -150,10 +150,14 @@ export class ScheduleLoop {
   async #awaitAttempt(): Promise<StartedAttempt | null> {
     const { shared, signal } = this.options;
     if (this.#state === "new") return await this.#ask();
-    if (this.#state === "undeclared" || !shared?.sharesWaits)
+    if (this.#state === "undeclared" || shared === undefined)
       return await this.#acquire({}, POLL_TIMEOUT_MS);
-    if (this.#state === "idle") await shared.waits.untilDue(this.#schedule, signal);
-    return await this.#ask();
+    const isIdle = this.#state === "idle";
+    const isRefused = isIdle && (await shared.waits.untilDue(this.#schedule, signal)) === "refused";
+    // Also after a refusal the limited call comes first. If it fails too, thousands of waits would only open connections.
+    const started = await this.#ask();
+    if (started !== null || !isRefused || signal.aborted) return started;
+    return await this.#acquire({}, POLL_TIMEOUT_MS);
   }
 
   /**

@@ -2,20 +2,13 @@ import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
 import { RenewalMeter } from "../../portable/claims/renewal-meter.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { SharedRenewals } from "../lease/claim-lease.ts";
-import { MAX_ALONE } from "./limits.ts";
 import { runRenewals } from "./run-renewals.ts";
-import { RunServiceCalls, type RunServiceCallsOptions } from "./run-service-calls.ts";
 import { SharedWaits, type SharedWaitsOptions } from "./shared-waits.ts";
 
 /** Maximum concurrent calls of `start`, and also of `finish`. */
 const MAX_RUN_CALLS = 32;
 /** Milliseconds between two starts of jobs while the renewals of running jobs' locks are slow. */
 const SLOW_START_MS = 250;
-
-export interface SharedRunsOptions
-  extends RunServiceCallsOptions, Pick<SharedWaitsOptions, "onRetry"> {
-  readonly scheduleCount: () => number;
-}
 
 /**
  * The requests and limits that all schedules of a client share. Without the limits, thousands of due schedules would open a
@@ -25,27 +18,19 @@ export class SharedRuns {
   readonly waits: SharedWaits;
   readonly renewals: SharedRenewals;
   readonly #meter: RenewalMeter;
-  readonly #runService: RunServiceCalls;
   readonly #starts: CallLimiter;
   readonly #finishes: CallLimiter;
   #nextSlowStartAt = -Infinity;
 
-  constructor(private readonly options: SharedRunsOptions) {
-    const { clock, onRetry } = options;
-    const runService = new RunServiceCalls(options);
-    this.#runService = runService;
-    this.waits = new SharedWaits({ clock, runService, onRetry });
+  constructor(private readonly options: SharedWaitsOptions) {
+    const { clock, calls } = options;
+    this.waits = new SharedWaits(options);
     this.#meter = new RenewalMeter(clock);
-    this.renewals = runRenewals(runService, this.#meter);
+    this.renewals = runRenewals(calls, this.#meter);
     const { signal: never } = new AbortController();
     const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
     this.#starts = new CallLimiter(clock, never, bounds);
     this.#finishes = new CallLimiter(clock, never, bounds);
-  }
-
-  /** Whether idle schedules wait in `waits`. Otherwise each waits in an `AcquireRun` of its own. */
-  get sharesWaits(): boolean {
-    return this.options.scheduleCount() > MAX_ALONE && !this.#runService.isRefused;
   }
 
   /**

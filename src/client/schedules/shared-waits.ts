@@ -1,11 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { HedgerowError } from "../../errors.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
 import { type AcquireRunRequestSchema, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { Calls } from "../transport/calls.ts";
+import { needsOwnCalls } from "../transport/retry-rules.ts";
 import { COLLECT_MS, MAX_SHARED, POLL_TIMEOUT_MS, RETRY_MS } from "./limits.ts";
-import type { RunServiceCalls } from "./run-service-calls.ts";
 
+const REFUSED = "the requests that schedules share are refused, so each schedule makes its own";
 const REPLACED = new HedgerowError("canceled", "another request has the schedules");
 
 /** A schedule's name, cron expression and options, as the client sends them to a node. */
@@ -16,14 +19,18 @@ export type WantedSchedule = Omit<
 
 export interface SharedWaitsOptions {
   readonly clock: Clock;
-  readonly runService: RunServiceCalls;
+  readonly calls: Calls;
+  readonly logger: Logger;
   /** Called before a failed request is repeated. */
   readonly onRetry: (error: HedgerowError) => void;
 }
 
+/** The end of a schedule's wait. After "refused", the schedule must wait in an `AcquireRun` of its own. */
+type WaitEnd = "due" | "refused";
+
 interface Waiter {
   readonly schedule: WantedSchedule;
-  readonly onDue: () => void;
+  readonly wake: (end: WaitEnd) => void;
   /** The request that names this schedule; null while the waiter is in `#unsent`. */
   request: WaitRequest | null;
 }
@@ -44,6 +51,8 @@ export class SharedWaits {
   /** The only request in flight with fewer than `MAX_SHARED` schedules, or null. */
   #notFull: WaitRequest | null = null;
   #sending: { readonly at: number; readonly timer: Timer } | null = null;
+  /** Whether a refusal has been logged since the last successful request. */
+  #hasWarned = false;
 
   constructor(private readonly options: SharedWaitsOptions) {}
 
@@ -51,19 +60,19 @@ export class SharedWaits {
    * Resolves when the schedule should ask for its run with `AcquireRun`. Retries failed requests, and throws only the
    * signal's reason.
    */
-  untilDue(schedule: WantedSchedule, signal: AbortSignal): Promise<void> {
+  untilDue(schedule: WantedSchedule, signal: AbortSignal): Promise<WaitEnd> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       const unfollow = onAbort(signal, () => {
         this.#remove(waiter);
         reject(signal.reason as Error);
       });
-      const onDue = () => {
+      const wake = (end: WaitEnd) => {
         unfollow();
         this.#unsent.delete(waiter);
-        resolve();
+        resolve(end);
       };
-      const waiter: Waiter = { schedule, onDue, request: null };
+      const waiter: Waiter = { schedule, wake, request: null };
       this.#unsent.add(waiter);
       this.#sendWithin(COLLECT_MS);
     });
@@ -96,24 +105,28 @@ export class SharedWaits {
   }
 
   async #send(waiters: readonly Waiter[]): Promise<void> {
-    const { runService, onRetry } = this.options;
+    const { calls, logger, onRetry } = this.options;
     const request = { waiters, end: new AbortController() };
     for (const waiter of waiters) waiter.request = request;
     if (waiters.length < MAX_SHARED) this.#notFull = request;
     const { signal } = request.end;
     const schedules = waiters.map(({ schedule }) => schedule);
-    const outcome = await runService
-      .call(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS })
+    const outcome = await calls
+      .unary(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS })
       .catch(HedgerowError.from);
     if (signal.aborted) return;
     this.#end(request);
-    if (outcome instanceof HedgerowError) {
+    if (!(outcome instanceof HedgerowError)) {
+      this.#hasWarned = false;
+      for (const position of outcome.due) waiters[position]?.wake("due");
+    } else if (needsOwnCalls(outcome)) {
+      if (!this.#hasWarned) logger.warn(REFUSED, errorFields(outcome));
+      this.#hasWarned = true;
+      for (const waiter of waiters) waiter.wake("refused");
+    } else {
       onRetry(outcome);
       return this.#sendWithin(RETRY_MS);
     }
-    // `outcome` is null if a node or proxy has refused `AwaitRuns`. All its schedules are then woken, and call
-    // `AcquireRun` themselves.
-    for (const position of outcome?.due ?? waiters.keys()) waiters[position]?.onDue();
     this.#sendWithin(0);
   }
 

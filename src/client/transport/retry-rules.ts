@@ -195,6 +195,14 @@ export function mayRepeat(error: HedgerowError, idempotency: Idempotency): boole
 }
 
 /**
+ * Whether a request for many claims or schedules has failed with an error that no outage explains. It may concern only one
+ * of them, the request's token, or its path at a proxy. So each must make its own call.
+ */
+export function needsOwnCalls(error: HedgerowError): boolean {
+  return !mayRepeat(error, "read");
+}
+
+/**
  * Whether the server sent an unreadable message. A retry would get the same message. Connect's own error for that has
  * the code `Internal`; a response that breaks off has other codes.
  */

@@ -61,9 +61,20 @@ export function holdingAll(claimKind: ClaimKind, count: number, stem = "claim"):
   ]).flat();
 }
 
+/** Matches any `RenewClaims`. */
+export const GROUP: Fields = { calls: [{ method: "RenewClaims" }] };
+
+/** A node that renews each group of locks or permits. */
+export function renewsGroups(lease: string): Step {
+  return { whenever: "BatchClaims", with: GROUP, respond: { results: [{ message: { lease } }] } };
+}
+
+/** A node that responds to no `RenewClaims`. */
+export const IGNORES_GROUPS: Step = { whenever: "BatchClaims", with: GROUP, respond: "nothing" };
+
 /** A node that declines `RenewClaims`. */
 export const LACKS_GROUPS: Step = {
   whenever: "BatchClaims",
-  with: { calls: [{ method: "RenewClaims" }] },
+  with: GROUP,
   respond: { results: ["send alone"] },
 };

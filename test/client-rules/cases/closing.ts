@@ -1,6 +1,6 @@
 // "Closing" of src/client/DESIGN.md: the waits of signaled work, and work that ends itself.
 import type { Call, Case, Range, Step } from "../case.ts";
-import { CLAIM_KINDS } from "./claim-kinds.ts";
+import { CLAIM_KINDS, renewsGroups } from "./claim-kinds.ts";
 import { DONE, WRITTEN } from "./responses.ts";
 import { attachedWith, deliver, failure, finished, message, plain } from "./scripts.ts";
 import { ACCEPTED, OPENED } from "./stream-node.ts";
@@ -34,13 +34,15 @@ export const WAITING_NODE: Step[] = [
   { whenever: "CloseStream", respond: DONE },
 ];
 
-/** Declares a schedule, and starts its job. */
+/** Declares a schedule, and starts its job. The node accepts it only with the second request, so no time passes. */
 export function running(name: string, options: JobOptions, lease = "8s"): Step[] {
   const granted = { declared: true, run: RUN, lock: `schedule/${name}`, token: "7", lease };
   return [
-    { whenever: "RenewRun", respond: { message: { lease } } },
+    { whenever: "RenewRuns", respond: { message: { renewals: Array(3).fill({ lease }) } } },
+    { whenever: "AwaitRuns", respond: "nothing" },
+    renewsGroups("64s"),
     { call: "schedule", name, ...options },
-    { request: "AcquireRun", with: { name }, respond: { message: { declared: true } } },
+    { request: "AcquireRun", with: { name }, respond: DONE },
     { returns: null, of: name },
     { request: "AcquireRun", with: { name }, respond: { message: granted } },
   ];
@@ -57,7 +59,7 @@ const DETACH: Step = { request: "Detach", afterMs: { min: 0, max: 1_500 }, respo
 /** A task of `whileLocked` that has got its lock. */
 function holding(script: string): Step[] {
   return [
-    { whenever: "AcquireLock", with: { name: "task", token: "8" }, respond: LOCKED },
+    renewsGroups("64s"),
     { call: "whileLocked", name: "task", script, returns: null },
     { request: "AcquireLock", with: { name: "task", token: null }, respond: LOCKED },
   ];
@@ -96,7 +98,6 @@ export const STUCK_WORK: readonly Case[] = [
       running("report", { script: `${kind}:signal`, jobTimeoutMs: 1_000 }),
       { request: acquire, with: wanted, as: "wait", respond: "nothing" },
       reported("report", "timed_out", about(1_000)),
-      { request: "AcquireRun", respond: "nothing" },
       { respondTo: "wait", respond: granted },
       { request: release, respond: DONE },
       { passMs: 5_000 },
@@ -270,9 +271,9 @@ export const WORK_THAT_ENDS_ITSELF: readonly Case[] = [
       running("report", { script: "end sleep:20000" }),
       { passMs: 15_000 },
       {
-        request: "RenewRun",
+        request: "RenewRuns",
         afterMs: { min: 0, max: 1_500 },
-        respond: { message: { lease: "8s" } },
+        respond: { message: { renewals: [{ lease: "8s" }] } },
       },
       reported("report", "interrupted", { min: 3_500, max: 5_100 }),
     ],

@@ -1,6 +1,6 @@
 // What a group's renewal means for each of its claims. These cases hold at any pace of retries.
 import type { Case, Fields, Response, Step } from "../case.ts";
-import { CLAIM_KINDS, type ClaimKind, holdingAll, renewedClaim } from "./claim-kinds.ts";
+import { CLAIM_KINDS, type ClaimKind, holdingAll } from "./claim-kinds.ts";
 import { DONE } from "./responses.ts";
 import { declare, GRANTED } from "./schedules.ts";
 
@@ -24,8 +24,6 @@ interface GroupKind {
   /** Renews all claims, except the one at this position. */
   renewed(failed?: number): Response;
   readonly subject: { readonly name: string };
-  /** From now on the subject's own renewals get no response. */
-  readonly silentAlone: readonly Step[];
   /** The program notices after this time that the subject is lost. */
   lost(afterMs: number): Step;
   /** The program notices at the same moment that the others are lost. */
@@ -33,7 +31,7 @@ interface GroupKind {
 }
 
 function claimGroup(claimKind: ClaimKind): GroupKind {
-  const { kind, acquire, release } = claimKind;
+  const { kind, release } = claimKind;
   const subject = { name: `claim-${COUNT - 1}` };
   const renewed = (failed?: number): Response => ({
     eachResult: {
@@ -49,23 +47,13 @@ function claimGroup(claimKind: ClaimKind): GroupKind {
     method: "BatchClaims",
     start: [
       ...holdingAll(claimKind, COUNT),
-      { whenever: acquire, respond: renewedClaim(claimKind) },
       { whenever: release, respond: DONE },
-      {
-        whenever: "BatchClaims",
-        with: batched(acquire),
-        respond: { eachResult: renewedClaim(claimKind) },
-      },
       { whenever: "BatchClaims", with: batched(release), respond: { eachResult: { message: {} } } },
       { whenever: "BatchClaims", with: batched("RenewClaims"), respond: renewed() },
     ],
     listing: (claims) => ({ calls: [{ method: "RenewClaims", [`${kind}s`]: claims }] }),
     renewed,
     subject,
-    silentAlone: [
-      { whenever: acquire, respond: "nothing" },
-      { whenever: "BatchClaims", with: batched(acquire), respond: "nothing" },
-    ],
     lost: (afterMs) => ({ notices: `${subject.name} is lost`, afterMs }),
     othersLost: Array<Step>(COUNT - 1).fill({ notices: { containing: ["is lost"] }, afterMs: 0 }),
   };
@@ -91,7 +79,6 @@ const JOBS: GroupKind = {
     { whenever: "AcquireRun", respond: GRANTED },
     { whenever: "AwaitRuns", respond: "nothing" },
     { whenever: "FinishRun", respond: "nothing" },
-    { whenever: "RenewRun", respond: { message: LEASE } },
     { whenever: "RenewRuns", respond: renewedRuns() },
     { whenever: "AcquireLock", respond: { error: "not_acquired" }, delayMs: 7_300 },
     ...declare(COUNT - 1),
@@ -102,7 +89,6 @@ const JOBS: GroupKind = {
   listing: (runs) => ({ runs }),
   renewed: renewedRuns,
   subject: JOB,
-  silentAlone: [{ whenever: "RenewRun", with: JOB, respond: "nothing" }],
   lost: (afterMs) => ({ request: "CancelWait", afterMs, respond: "nothing" }),
   othersLost: [],
 };
@@ -112,7 +98,7 @@ function including(claim: Fields): Fields {
   return { anyOf: POSITIONS.map((position) => ({ [position]: claim })) };
 }
 
-/** Ends with a request of the subject's group, once all claims have settled in their groups. */
+/** Ends with a request of the subject's group. */
 function untilRenewal(group: GroupKind, respond: Response): Step[] {
   const listed = group.listing(including(group.subject));
   return [
@@ -129,7 +115,7 @@ function leaseCases(group: GroupKind): Case[] {
       name: `if a group's response is late, a ${kind} is lost one lease after the request`,
       steps: [
         untilRenewal(group, "nothing"),
-        [{ whenever: method, with: group.listing({}), respond: "nothing" }, ...group.silentAlone],
+        { whenever: method, with: group.listing({}), respond: "nothing" },
         [{ passMs: LATE_MS }, { respondTo: "renewal", respond: group.renewed() }],
         [group.lost(LEASE_MS - LATE_MS), ...group.othersLost],
       ],
@@ -138,7 +124,6 @@ function leaseCases(group: GroupKind): Case[] {
       name: `if only one ${kind} of a group fails in each renewal, it is lost one lease after its last success`,
       steps: [
         untilRenewal(group, group.renewed()),
-        group.silentAlone,
         POSITIONS.map((i): Step => ({
           whenever: method,
           with: group.listing({ [i]: subject }),

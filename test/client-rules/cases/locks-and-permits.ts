@@ -1,6 +1,6 @@
 // "Acquiring a lock or permit" and "Counting a lease" of src/client/lease/DESIGN.md. Each case holds for both kinds of claim.
 import type { Case, Step } from "../case.ts";
-import { CLAIM_KINDS, type ClaimKind } from "./claim-kinds.ts";
+import { CLAIM_KINDS, type ClaimKind, IGNORES_GROUPS } from "./claim-kinds.ts";
 import { DONE } from "./responses.ts";
 
 const name = "orders";
@@ -262,30 +262,90 @@ function acquiring({
   ];
 }
 
-function counting({
-  kind,
-  acquire,
-  release,
-  wanted,
-  granted,
-  held,
-  renewal,
-  retryId,
-  returns,
-}: ClaimKind): Case[] {
-  /** The claim is granted at once for 8 s. No renewal gets a response, unless the case gives one. */
-  const holding: Step[] = [
+/** The claim is granted at once for 8 s. No renewal gets a response, unless the case gives one. */
+function holding(claimKind: ClaimKind): Step[] {
+  const { kind, acquire, release, wanted, granted, held, renewal, returns } = claimKind;
+  return [
     { call: kind, name },
     { request: acquire, with: wanted, respond: granted },
     { returns },
+    IGNORES_GROUPS,
     { whenever: acquire, with: renewal, respond: "nothing" },
     { whenever: release, with: held, respond: DONE },
   ];
+}
+
+/** The renewals of one claim: by RenewClaims, or by its own calls if the client shares no requests. */
+function renewing(claimKind: ClaimKind, shareRequests: boolean): Case[] {
+  const { kind, acquire, granted, held } = claimKind;
+  const group = { calls: [{ method: "RenewClaims", [`${kind}s`]: [held] }] };
+  const renewal = shareRequests
+    ? ({ request: "BatchClaims", with: group } as const)
+    : { request: acquire, with: claimKind.renewal };
+  const renewed = shareRequests ? { results: [{ message: { lease: "8s" } }] } : granted;
+  const cases: Case[] = [
+    {
+      name: `the renewed lease of a ${kind} counts from the renewal's request`,
+      steps: [
+        holding(claimKind),
+        { ...renewal, as: "slow", respond: "nothing" },
+        { passMs: 1_500 },
+        { respondTo: "slow", respond: renewed },
+        { notices: LOST, afterMs: 6_500 },
+      ],
+    },
+    {
+      name: `the response to an older renewal does not shorten the lease of a ${kind}`,
+      steps: [
+        holding(claimKind),
+        { ...renewal, as: "older", respond: "nothing" },
+        { ...renewal, respond: renewed },
+        { respondTo: "older", respond: renewed },
+        { notices: LOST, afterMs: 8_000 },
+      ],
+    },
+    {
+      name: `a ${kind} is renewed an eighth of its lease after the last success`,
+      steps: [
+        holding(claimKind),
+        Array<Step>(10).fill({ ...renewal, afterMs: 1_000, respond: renewed }),
+      ],
+    },
+    {
+      name: `while no renewal of a ${kind} succeeds, another follows after each 1/32 of the lease`,
+      steps: [
+        holding(claimKind),
+        { ...renewal, respond: "nothing" },
+        Array<Step>(4).fill({ ...renewal, afterMs: 250, respond: "nothing" }),
+      ],
+    },
+    {
+      name: `a ${kind}'s renewal tries the next address after each 1/32 of the lease, and stays where it succeeds`,
+      client: { addresses: 3 },
+      steps: [
+        holding(claimKind),
+        { ...renewal, to: "a", respond: "nothing" },
+        { ...renewal, to: "b", afterMs: 250, respond: "connection refused" },
+        { ...renewal, to: "c", afterMs: 250, respond: renewed },
+        { ...renewal, to: "c", afterMs: 1_000, respond: renewed },
+      ],
+    },
+  ];
+  return cases.map((each) => ({
+    ...each,
+    name: `${shareRequests ? "in a group of one" : "by its own calls"}, ${each.name}`,
+    client: { ...each.client, shareRequests },
+  }));
+}
+
+function counting(claimKind: ClaimKind): Case[] {
+  const { kind, acquire, release, wanted, granted, held, renewal, retryId, returns } = claimKind;
   /** The claim is granted after a wait of 1.1 s, and the node has not responded to its first renewal. */
   const unconfirmed = (limit: { timeoutMs?: number } = {}): Step[] => [
     { call: kind, name, ...limit },
     { request: acquire, with: wanted, as: "wait", respond: "nothing" },
     { whenever: acquire, with: renewal, respond: "nothing" },
+    IGNORES_GROUPS,
     { passMs: 1_100 },
     { respondTo: "wait", respond: granted },
     { request: acquire, with: renewal, afterMs: 0, as: "confirmation", respond: "nothing" },
@@ -296,7 +356,7 @@ function counting({
       steps: [
         { call: kind, name },
         { request: acquire, with: wanted, as: "slow", respond: "nothing" },
-        { whenever: acquire, with: renewal, respond: "nothing" },
+        IGNORES_GROUPS,
         { whenever: release, with: held, respond: DONE },
         { passMs: 900 },
         { respondTo: "slow", respond: granted },
@@ -305,55 +365,10 @@ function counting({
       ],
     },
     {
-      name: `the renewed lease of a ${kind} counts from the renewal's request`,
-      steps: [
-        holding,
-        { request: acquire, with: renewal, as: "slow", respond: "nothing" },
-        { passMs: 1_500 },
-        { respondTo: "slow", respond: granted },
-        { notices: LOST, afterMs: 6_500 },
-      ],
-    },
-    {
-      name: `the response to an older renewal does not shorten the lease of a ${kind}`,
-      steps: [
-        holding,
-        { request: acquire, with: renewal, as: "older", respond: "nothing" },
-        { request: acquire, with: renewal, respond: granted },
-        { respondTo: "older", respond: granted },
-        { notices: LOST, afterMs: 8_000 },
-      ],
-    },
-    {
-      name: `a ${kind} is renewed an eighth of its lease after the last success`,
-      steps: [
-        holding,
-        Array<Step>(10).fill({ request: acquire, with: renewal, afterMs: 1_000, respond: granted }),
-      ],
-    },
-    {
-      name: `while no renewal of a ${kind} succeeds, another follows after each 1/32 of the lease`,
-      steps: [
-        holding,
-        { request: acquire, with: renewal, respond: "nothing" },
-        Array<Step>(4).fill({ request: acquire, with: renewal, afterMs: 250, respond: "nothing" }),
-      ],
-    },
-    {
-      name: `a ${kind}'s renewal tries the next address after each 1/32 of the lease, and stays where it succeeds`,
-      client: { addresses: 3 },
-      steps: [
-        holding,
-        { request: acquire, with: renewal, to: "a", respond: "nothing" },
-        { request: acquire, with: renewal, to: "b", afterMs: 250, respond: "connection refused" },
-        { request: acquire, with: renewal, to: "c", afterMs: 250, respond: granted },
-        { request: acquire, with: renewal, to: "c", afterMs: 1_000, respond: granted },
-      ],
-    },
-    {
       name: `a renewal's claim_lost ends a ${kind} at once, and other errors do not`,
+      client: { shareRequests: false },
       steps: [
-        holding,
+        holding(claimKind),
         { request: acquire, with: renewal, respond: { error: "store_failed" } },
         { request: acquire, with: renewal, respond: { error: "claim_lost" } },
         { notices: LOST, afterMs: 0 },
@@ -417,7 +432,8 @@ function counting({
       ],
     },
     {
-      name: `the release of a ${kind} waits for the renewal in progress, and no renewal follows`,
+      name: `the release of a ${kind} waits for its own renewal in progress, and no renewal follows`,
+      client: { shareRequests: false },
       steps: [
         { call: kind, name },
         { request: acquire, with: wanted, respond: granted },
@@ -432,7 +448,8 @@ function counting({
       ],
     },
     {
-      name: `the release of a ${kind} aborts a silent renewal after a quarter of the lease`,
+      name: `the release of a ${kind} aborts its own silent renewal after a quarter of the lease`,
+      client: { shareRequests: false },
       steps: [
         [{ call: kind, name }, { request: acquire, with: wanted, respond: granted }, { returns }],
         { request: acquire, with: renewal, as: "renewal", respond: "nothing" },
@@ -445,7 +462,7 @@ function counting({
     {
       name: `the release of a ${kind} is repeated after a lost response, and its failure is no error`,
       steps: [
-        holding,
+        holding(claimKind),
         { call: "release", name },
         { request: release, with: held, respond: "connection breaks" },
         { request: release, with: held, respond: { error: "store_failed" } },
@@ -458,6 +475,7 @@ function counting({
 export const LOCKS_AND_PERMITS: readonly Case[] = [
   ...CLAIM_KINDS.flatMap(acquiring),
   ...CLAIM_KINDS.flatMap(counting),
+  ...CLAIM_KINDS.flatMap((each) => [...renewing(each, true), ...renewing(each, false)]),
   {
     name: "the requests for a lock keep their acquisitionId after a refusal, since the next may reach the granting node",
     steps: [

@@ -1,87 +1,76 @@
 // The requests that many schedules share, in "Schedules" of src/client/DESIGN.md.
-import type { Case, Fields, Method, Response, Step } from "../case.ts";
+import type { Case, Fields, Response, Step } from "../case.ts";
 import { NO_NODE_BEHIND_PROXY, NO_ROUTE } from "./responses.ts";
-import { declare, GRANTED } from "./schedules.ts";
+import { declare, DECLARED, FIRST_IS_DUE, GRANTED } from "./schedules.ts";
 
 /** As in constants.ts. */
-const MAX = { alone: 16, shared: 250 };
+const MAX_SHARED = 250;
 
 const LEASE = { lease: "8s" };
-const SHARED_CALLS: readonly Method[] = ["AwaitRuns", "RenewRuns"];
 /** An `AcquireRun` that does not wait. */
 const AT_ONCE = { wait: "0s" };
 
-const respondAlways = (respond: Response, ...methods: readonly Method[]): Step[] =>
-  methods.map((whenever) => ({ whenever, respond }));
-
-/** No job is due. The first 16 schedules wait by themselves, and the others in `AwaitRuns`. */
-const IDLE: readonly Step[] = [
-  { whenever: "AcquireRun", respond: { message: { declared: true } }, delayMs: 8_000 },
-  { whenever: "AcquireRun", with: AT_ONCE, respond: { message: { declared: true } } },
-];
+/** No job is due. An `AcquireRun` with a wait fails the case, unless a step expects it. */
+const IDLE: Step = { whenever: "AcquireRun", with: AT_ONCE, respond: DECLARED };
 
 /** Each job has begun. Its attempt is renewed, since its outcome gets no response. */
 const RUNNING: readonly Step[] = [
   { whenever: "AcquireRun", respond: GRANTED },
-  { whenever: "RenewRun", respond: { message: LEASE } },
   { whenever: "FinishRun", respond: "nothing" },
 ];
 
-/** The 17th schedule waits with a request of its own. */
+/** The schedule waits with a request of its own. */
 const WAITS_ALONE = {
   request: "AcquireRun",
-  with: { name: "job-16", wait: { anyOf: [null, { min: "1s", max: "60s" }] } },
-  respond: { message: { declared: true } },
+  with: { name: "job-0", wait: { anyOf: [null, { min: "1s", max: "60s" }] } },
+  respond: DECLARED,
 } as const satisfies Step;
 
-/** The same request would start a job, whose `FinishRun` no step expects. */
-const MUST_NOT_WAIT_ALONE: Step = {
-  whenever: "AcquireRun",
-  with: { name: "job-16" },
-  respond: GRANTED,
+const REFUSALS: Readonly<Record<string, Response>> = {
+  "a proxy's 404": NO_ROUTE,
+  "a proxy's 413": { proxyStatus: 413 },
+  "a name outside the token's scope": { error: "forbidden", key: "job-0" },
+  "an invalid token": { error: "unauthenticated" },
 };
 
-const REFUSED: Response = { proxyStatus: 413 };
-
-const REFUSALS: readonly Case[] = [
-  {
-    name: "after a refusal of AwaitRuns, the schedules wait by themselves, after one warning",
-    steps: [
-      [...IDLE, ...respondAlways(REFUSED, "AwaitRuns"), ...declare(MAX.alone + 1)],
-      { ...WAITS_ALONE, afterMs: { min: 0, max: 1_000 } },
-      { passMs: 75_000 },
-      { call: "logLines", returns: 1 },
-    ],
-  },
-  {
-    name: "after a refusal of RenewRuns, an attempt is renewed by itself in time",
-    steps: [
-      [...RUNNING, ...respondAlways(REFUSED, ...SHARED_CALLS), ...declare(MAX.alone + 1)],
-      {
-        request: "RenewRun",
-        with: { name: "job-16" },
-        afterMs: { min: 0, max: 2_500 },
-        respond: { message: LEASE },
-      },
-    ],
-  },
-  {
-    name: "a minute after a proxy has refused RunService, the schedules try it again",
-    steps: [
-      [...IDLE, ...respondAlways(REFUSED, "AwaitRuns")],
-      [...declare(MAX.alone + 1), WAITS_ALONE],
-      { request: "AwaitRuns", afterMs: { min: 60_000, max: 69_000 }, respond: "nothing" },
-    ],
-  },
-  ...Object.entries({ "503": NO_NODE_BEHIND_PROXY, "404": NO_ROUTE }).map(
-    ([page, respond]): Case => ({
-      name: `while a proxy responds with ${page}, the schedules keep their shared wait`,
+const FAILURES: readonly Case[] = [
+  ...Object.entries(REFUSALS).flatMap(([cause, respond]): Case[] => [
+    {
+      name: `if AwaitRuns fails by ${cause}, a schedule waits by itself once, and the client warns once`,
       steps: [
-        [...IDLE, ...respondAlways(respond, "AwaitRuns")],
-        [...declare(MAX.alone + 1), { passMs: 50 }, MUST_NOT_WAIT_ALONE, { passMs: 40_000 }],
+        [IDLE, ...declare(1)],
+        ...Array<Step[]>(3).fill([
+          { request: "AwaitRuns", afterMs: 100, respond },
+          { ...WAITS_ALONE, afterMs: 0 },
+        ]),
+        { call: "logLines", returns: 1 },
       ],
-    }),
-  ),
+    },
+    {
+      name: `if RenewRuns fails by ${cause}, an attempt is renewed by itself at once`,
+      steps: [
+        [...RUNNING, ...declare(1), { request: "RenewRuns", respond }],
+        { request: "RenewRun", with: { name: "job-0" }, afterMs: 0, respond: { message: LEASE } },
+      ],
+    },
+  ]),
+  {
+    name: "while a proxy responds with 503, the schedules keep their shared wait",
+    steps: [
+      [IDLE, ...declare(2), { passMs: 50 }],
+      { whenever: "AcquireRun", respond: GRANTED }, // starts a job, whose `FinishRun` no step expects
+      [{ whenever: "AwaitRuns", respond: NO_NODE_BEHIND_PROXY }, { passMs: 40_000 }],
+    ],
+  },
+  {
+    name: "while a proxy responds to all calls with 404, no schedule waits by itself",
+    steps: [
+      [IDLE, ...declare(2), { passMs: 50 }],
+      { whenever: "AcquireRun", with: AT_ONCE, respond: NO_ROUTE },
+      [{ request: "AwaitRuns", respond: NO_ROUTE }, { passMs: 40_000 }],
+      [IDLE, { request: "AwaitRuns", afterMs: { min: 0, max: 2_500 }, respond: "nothing" }],
+    ],
+  },
 ];
 
 /** Matches a shared request's list with exactly this many entries. */
@@ -90,11 +79,10 @@ const entries = (count: number): Fields => ({
   [count]: null,
 });
 const renewed = (...renewals: Fields[]): Response => ({ message: { renewals } });
-const FULL_PAGE = { runs: entries(MAX.shared) };
-const ALL_RENEWED = renewed(...Array.from({ length: MAX.shared }, () => LEASE));
+const FULL_PAGE = { runs: entries(MAX_SHARED) };
+const ALL_RENEWED = renewed(...Array.from({ length: MAX_SHARED }, () => LEASE));
 const leases = (count: number): Fields[] => Array<Fields>(count).fill(LEASE);
 const LOST = { lost: true, error: "the run has ended" };
-/** The attempts that have started before the 17th join its group after a renewal of their own. */
 function sharing(count: number): Step[] {
   const results = { whenever: "RenewRuns", respond: ALL_RENEWED } as const;
   return [...RUNNING, results, ...declare(count), { passMs: 1_500 }];
@@ -149,7 +137,7 @@ const BATCHES: readonly Case[] = [
   {
     name: "the 251st renewal begins a second RenewRuns, whose results are those of its own attempts",
     steps: [
-      sharing(MAX.shared + 3),
+      sharing(MAX_SHARED + 3),
       {
         request: "RenewRuns",
         with: { runs: [{}, { name: "$lost" }, {}] },
@@ -162,8 +150,8 @@ const BATCHES: readonly Case[] = [
   {
     name: "the 251st schedule begins a second AwaitRuns, whose positions are those of its own schedules",
     steps: [
-      [...IDLE, ...declare(MAX.alone + MAX.shared + 3)],
-      { request: "AwaitRuns", with: { schedules: entries(MAX.shared) }, respond: "nothing" },
+      [IDLE, ...declare(MAX_SHARED + 3)],
+      { request: "AwaitRuns", with: { schedules: entries(MAX_SHARED) }, respond: "nothing" },
       {
         request: "AwaitRuns",
         with: { schedules: [{ name: "$first" }, { name: "$due" }, { name: "$third" }] },
@@ -186,10 +174,9 @@ const BATCHES: readonly Case[] = [
   },
 ];
 
-const DECLARED: Response = { message: { declared: true } };
-const LAST_ASKS = {
+const ASKS = {
   request: "AcquireRun",
-  with: { ...AT_ONCE, name: "job-16", declared: true },
+  with: { ...AT_ONCE, name: "job-0", declared: true },
 } as const;
 
 const STATES: readonly Case[] = [
@@ -207,19 +194,19 @@ const STATES: readonly Case[] = [
   {
     name: "after a failed AcquireRun, a schedule asks again before it returns to the shared wait",
     steps: [
-      [...IDLE, ...declare(MAX.alone + 1)],
-      { request: "AwaitRuns", respond: { message: { due: [0] } } },
-      { ...LAST_ASKS, respond: { error: "store_failed" } },
-      { ...LAST_ASKS, respond: DECLARED },
+      [IDLE, ...declare(1)],
+      FIRST_IS_DUE,
+      { ...ASKS, respond: { error: "store_failed" } },
+      { ...ASKS, respond: DECLARED },
       { request: "AwaitRuns", respond: "nothing" },
     ],
   },
   {
     name: "while its expression is not accepted, a schedule waits by itself, and then shares a wait",
     steps: [
-      [...IDLE, ...declare(MAX.alone + 1)],
-      { request: "AwaitRuns", respond: { message: { due: [0] } } },
-      { ...LAST_ASKS, respond: { message: {} } },
+      [IDLE, ...declare(1)],
+      FIRST_IS_DUE,
+      { ...ASKS, respond: { message: {} } },
       { ...WAITS_ALONE, respond: { error: "not_supported" } },
       { ...WAITS_ALONE, with: { ...WAITS_ALONE.with, declared: null } },
       { request: "AwaitRuns", respond: "nothing" },
@@ -237,7 +224,7 @@ const PACED_STARTS: readonly Case[] = (
 ).map(([name, renewalMs, laterMs, afterMs]) => ({
   name,
   steps: [
-    [...RUNNING, ...declare(MAX.alone + 1)],
+    [...RUNNING, ...declare(1)],
     { whenever: "AcquireRun", with: { name: "late" }, respond: DECLARED },
     { whenever: "RenewRuns", respond: renewed(LEASE) },
     { call: "schedule", name: "late", returns: null },
@@ -250,7 +237,7 @@ const PACED_STARTS: readonly Case[] = (
 }));
 
 export const MANY_SCHEDULES: readonly Case[] = [
-  ...REFUSALS,
+  ...FAILURES,
   ...BATCHES,
   ...STATES,
   ...PACED_STARTS,

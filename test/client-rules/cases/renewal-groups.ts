@@ -1,4 +1,4 @@
-// A client with over 16 claims of one kind renews them by shared requests.
+// A client renews its claims of one kind by shared requests.
 import type { Case, Fields, Response, Step } from "../case.ts";
 import { CLAIM_KINDS, type ClaimKind, holdingAll, renewedClaim } from "./claim-kinds.ts";
 
@@ -27,7 +27,7 @@ function singleRenewals(claimKind: ClaimKind): Step[] {
   ];
 }
 
-/** Ends with a renewal of all claims. The first ones join the group after a renewal of their own. */
+/** Ends with a renewal of all claims. */
 function grouped(claimKind: ClaimKind): Step[] {
   return [
     ...holdingAll(claimKind, COUNT),
@@ -121,14 +121,6 @@ const BATCHED_RELEASES: Step = {
   respond: { eachResult: { message: {} } },
 };
 
-function withOtherLease(position: number): Step[] {
-  return [
-    { call: "tryLock", name: `other-${position}`, leaseMs: 8_001 },
-    { request: "AcquireLock", with: { token: null }, respond: renewedClaim(LOCK) },
-    { returns: "7" },
-  ];
-}
-
 const REFUSALS: readonly (readonly [string, Response])[] = [
   ["a node that declines", { results: ["send alone"] }],
   ["a proxy's 413", { proxyStatus: 413 }],
@@ -149,25 +141,31 @@ export const RENEWAL_GROUPS: readonly Case[] = [
     ],
   },
   {
-    name: "beside a group, 16 locks of another lease make their own calls, and 17 share a request",
+    name: "beside a group, a lock of another lease has a group of its own",
     steps: [
-      [...grouped(LOCK), ...Array.from({ length: 16 }, (_, i) => withOtherLease(i)).flat()],
-      { passMs: 12_500 },
-      { counts: "RenewClaims", lastMs: 10_000, calls: 10, maxRequests: 10 },
-      { counts: "AcquireLock", lastMs: 10_000, calls: 160, maxRequests: 160 },
-      [...withOtherLease(16), { passMs: 12_200 }],
+      grouped(LOCK),
+      { call: "tryLock", name: "other-0", leaseMs: 8_001 },
+      { request: "AcquireLock", with: { token: null }, respond: renewedClaim(LOCK) },
+      [{ returns: "7" }, { passMs: 12_500 }],
       { counts: "RenewClaims", lastMs: 10_000, calls: 20, maxRequests: 20 },
       { counts: "AcquireLock", lastMs: 10_000, calls: 0, maxRequests: 0 },
     ],
   },
   {
-    name: "when only 16 locks of a group are left, they make their own calls again",
+    name: "a second lock waits for the next request of the first, and stays in the group when the first has left",
     steps: [
-      [...grouped(LOCK), RELEASES],
-      [0, 1].flatMap((i): Step[] => [{ call: "release", name: `claim-${i}` }, { returns: null }]),
-      { passMs: 12_500 },
-      { counts: "RenewClaims", lastMs: 10_000, calls: 0, maxRequests: 0 },
-      { counts: "AcquireLock", lastMs: 10_000, calls: 160, maxRequests: 160 },
+      [RELEASES, ...holdingAll(LOCK, 1, "first"), { passMs: 700 }, ...holdingAll(LOCK, 1)],
+      { request: "BatchClaims", with: groupOf(LOCK, 2), afterMs: 300, respond: renewed() },
+      [{ call: "release", name: "first-0" }, { returns: null }],
+      { request: "BatchClaims", with: groupOf(LOCK, 1), afterMs: 1_000, respond: renewed() },
+    ],
+  },
+  {
+    name: "a lock that is released before its first renewal causes no other request",
+    steps: [
+      [...holdingAll(LOCK, 1), { passMs: 900 }, { call: "release", name: "claim-0" }],
+      { request: "ReleaseLock", afterMs: 0, respond: { message: {} } },
+      [{ returns: null }, { passMs: 10_000 }],
     ],
   },
   {

@@ -7,6 +7,11 @@ export const GRANTED: Response = {
   message: { declared: true, run: RUN, lock: `schedule/${name}`, token: "7", lease: "8s" },
 };
 
+export const DECLARED: Response = { message: { declared: true } };
+const RENEWED: Response = { message: { renewals: [{ lease: "8s" }] } };
+/** The shared wait reports its first schedule. */
+export const FIRST_IS_DUE: Step = { request: "AwaitRuns", respond: { message: { due: [0] } } };
+
 export function declare(count: number): Step[] {
   return Array.from({ length: count }, (_, n) => ({
     call: "schedule",
@@ -20,7 +25,7 @@ export const SCHEDULES: readonly Case[] = [
     name: "the requests of a schedule have one acquisitionId until a job starts",
     client: { addresses: 2 },
     steps: [
-      { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
+      { whenever: "RenewRuns", respond: RENEWED },
       { call: "schedule", name },
       [
         {
@@ -29,10 +34,12 @@ export const SCHEDULES: readonly Case[] = [
           respond: { message: { declared: true } },
         },
         { returns: null, of: name },
+        FIRST_IS_DUE,
       ],
       { request: "AcquireRun", with: { acquisitionId: "$first" }, respond: "connection breaks" },
       { request: "AcquireRun", with: { acquisitionId: "$first" }, respond: GRANTED },
       { request: "FinishRun", with: { token: "7", outcome: "ok" }, respond: { message: {} } },
+      FIRST_IS_DUE,
       { request: "AcquireRun", with: { acquisitionId: "$second" }, respond: "nothing" },
     ],
   },
@@ -43,38 +50,56 @@ export const SCHEDULES: readonly Case[] = [
       [
         { request: "AcquireRun", respond: { message: { declared: true } } },
         { returns: null, of: name },
+        FIRST_IS_DUE,
       ],
       { request: "AcquireRun", respond: GRANTED },
       { request: "FinishRun", with: { ownTimer: true }, respond: "nothing" },
       {
-        request: "RenewRun",
-        with: { ownTimer: true },
+        request: "RenewRuns",
+        with: { runs: [{ ownTimer: true }] },
         afterMs: { min: 500, max: 2_500 },
         respond: "nothing",
       },
     ],
   },
   {
+    name: "a late grant is confirmed by RenewRun, and then renewed by RenewRuns",
+    steps: [
+      { call: "schedule", name },
+      [{ request: "AcquireRun", respond: DECLARED }, { returns: null, of: name }, FIRST_IS_DUE],
+      [{ request: "AcquireRun", as: "slow", respond: "nothing" }, { passMs: 1_100 }],
+      { respondTo: "slow", respond: GRANTED },
+      {
+        request: "RenewRun",
+        with: { name, token: "7", ownTimer: true },
+        afterMs: 0,
+        respond: { message: { lease: "8s" } },
+      },
+      { request: "FinishRun", respond: "nothing" },
+      { request: "RenewRuns", afterMs: { min: 900, max: 1_000 }, respond: RENEWED },
+    ],
+  },
+  {
     name: "an outcome is reported again after FinishRun has timed out",
     steps: [
       { whenever: "FinishRun", respond: { error: "no_leader" } },
-      { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
+      { whenever: "RenewRuns", respond: RENEWED },
       { call: "schedule", name },
       [
         { request: "AcquireRun", respond: { message: { declared: true } } },
         { returns: null, of: name },
+        FIRST_IS_DUE,
       ],
       { request: "AcquireRun", respond: GRANTED },
       { passMs: 25_000 },
       { whenever: "FinishRun", respond: { message: {} } },
-      { request: "AcquireRun", afterMs: { min: 0, max: 5_000 }, respond: "nothing" },
+      { request: "AwaitRuns", afterMs: { min: 0, max: 5_000 }, respond: "nothing" },
     ],
   },
   {
     name: "at a silent node, close waits for one timeout of FinishRun, however many outcomes wait for their turn",
     steps: [
       { whenever: "AcquireRun", respond: GRANTED },
-      { whenever: "RenewRun", respond: "nothing" },
       { whenever: "RenewRuns", respond: "nothing" },
       { whenever: "FinishRun", respond: "nothing" },
       declare(65),
@@ -89,11 +114,11 @@ export const SCHEDULES: readonly Case[] = [
       { whenever: "AcquireRun", respond: GRANTED },
       { whenever: "RenewRun", respond: { message: { lease: "8s" } } },
       { whenever: "FinishRun", respond: "nothing" },
-      declare(17),
+      declare(2),
       {
         request: "RenewRuns",
         with: { runs: { 0: { ownTimer: true } } },
-        respond: { error: "forbidden", key: "job-16" },
+        respond: { error: "forbidden", key: "job-1" },
       },
       { request: "RenewRuns", afterMs: { min: 10_000, max: 12_500 }, respond: "nothing" },
     ],

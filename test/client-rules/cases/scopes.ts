@@ -23,17 +23,12 @@ export const SCOPES: readonly Case[] = [
       // In TypeScript the first wait follows the declaration at once.
       [{ request: "AcquireRun", with: { name }, respond: outsideScope(name) }, WARNS_ONCE],
       { request: "AcquireRun", ...AFTER_PAUSE, respond: { message: { declared: true } } },
-      { request: "AcquireRun", with: { name, declared: true }, respond: "nothing" },
+      { request: "AwaitRuns", with: { schedules: [{ name }] }, respond: "nothing" },
     ],
   },
   {
     name: "a task outside the token's scope warns, and runs once the scope has its lock",
     steps: [
-      {
-        whenever: "AcquireLock",
-        with: { name, token: "7" },
-        respond: { message: { token: "7", lease: "64s" } },
-      },
       { call: "whileLocked", name, returns: null },
       { request: "AcquireLock", with: { name, token: null }, respond: outsideScope(name) },
       WARNS_ONCE,

@@ -5,6 +5,8 @@ import {
   CLAIM_KINDS,
   type ClaimKind,
   holdingAll,
+  GROUP,
+  IGNORES_GROUPS,
   LACKS_GROUPS,
   renewedClaim,
 } from "./claim-kinds.ts";
@@ -472,16 +474,7 @@ const FAILURES: readonly Case[] = [
   },
 ];
 
-function claims({
-  kind,
-  acquire,
-  release,
-  wanted,
-  granted,
-  held,
-  renewal,
-  returns,
-}: ClaimKind): Case[] {
+function claims({ kind, acquire, release, wanted, granted, held, returns }: ClaimKind): Case[] {
   const name = "orders";
   /** Names whose acquisitions stay in the queue for 6 ms. */
   const queued = [..."0123456789"];
@@ -502,7 +495,7 @@ function claims({
       name: `a ${kind} that a batch grants counts from before its time in the queue`,
       steps: [
         inBatch,
-        { whenever: acquire, with: renewal, respond: "nothing" },
+        IGNORES_GROUPS,
         { whenever: release, with: held, respond: DONE },
         ...["slow 1", "slow 2"].map((slow): Step[] => [
           { respondTo: slow, respond: { error: "taken" } },
@@ -587,7 +580,7 @@ function claims({
         { passMs: 996 },
         CLAIMS_IN_FLIGHT,
         queued.map((other): Step => ({ call: "tryLock", name: other })),
-        { request: acquire, with: renewal, afterMs: 4, respond: granted },
+        { request: "BatchClaims", with: GROUP, afterMs: 4, respond: "nothing" },
         { call: "release", name },
         {
           request: "BatchClaims",
@@ -647,13 +640,10 @@ const RENEWALS: readonly Case[] = [
     const single: Step = { request: claimKind.acquire, with: RENEWAL, respond: "nothing" };
     const calls = Array<Fields>(2).fill({ method: claimKind.acquire, ...RENEWAL });
     return {
-      name: `renewals of ${claimKind.kind}s that are due together share a request, and go singly if it is refused`,
+      name: `own renewals of ${claimKind.kind}s that are due together share a request, and go singly if it is refused`,
       steps: [
         holdingAll(claimKind, 4),
-        [
-          { ...single, afterMs: 1_000 },
-          { ...single, afterMs: 0 },
-        ],
+        [LACKS_GROUPS, { ...single, afterMs: 1_000 }, { ...single, afterMs: 0 }],
         { request: "BatchClaims", with: { calls }, respond: { error: "not_supported" } },
         Array<Step>(2).fill({ ...single, afterMs: 0 }),
       ],

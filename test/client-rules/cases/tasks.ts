@@ -1,6 +1,7 @@
 // "Tasks" of src/client/DESIGN.md.
 import type { Call, Case, Fields, Range, Step } from "../case.ts";
 import { ATTACHMENT, listing, NODE, RENEWAL } from "./attached-node.ts";
+import { renewsGroups } from "./claim-kinds.ts";
 import { DONE } from "./responses.ts";
 
 const name = "orders";
@@ -26,11 +27,7 @@ function locked(token: string, timing: { afterMs?: Range } = {}): Step[] {
   return [{ request: "AcquireLock", with: { name, token: null }, ...timing, respond }];
 }
 
-const LOCK_RENEWALS = ["7", "8"].map((token): Step => ({
-  whenever: "AcquireLock",
-  with: { name, token },
-  respond: { message: { token, lease: "64s" } },
-}));
+const LOCK_RENEWALS = renewsGroups("64s");
 
 const GRANTS = listing({ leader: "7", shard: "7" });
 
@@ -59,7 +56,7 @@ export const TASKS: readonly Case[] = [
   ...KINDS.map(({ call, role, counter, granted }): Case => ({
     name: `each failure of a ${call.call} task aborts that attempt's signal with canceled, and renewals count it`,
     steps: [
-      [...ATTACHED, ...LOCK_RENEWALS],
+      [...ATTACHED, LOCK_RENEWALS],
       { ...call, failures: 2, returns: null },
       granted,
       failing(`${role} under 7`, 1, 2),

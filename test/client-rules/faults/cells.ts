@@ -35,8 +35,8 @@ const MAX_CALLS_OF_CLAIM = 17;
 const MAX_DUPLICATES = 256;
 /** A group may send a request in each quarter of the lease, which times out after half of it. */
 const MAX_OTHER_REQUESTS = 2;
-/** 16 claims with calls of their own, and a shared call. At a node that refuses groups each claim needs its own. */
-const MAX_GROUPS = 17;
+/** 300 jobs need two shared calls. At a node that refuses groups each claim needs its own. */
+const MAX_GROUPS = 2;
 
 const REFUSING: NodeState = { refusesGroups: true };
 const KILLED: NodeState = { outage: "killed" };
@@ -76,7 +76,7 @@ const ROUTES = { addresses: "with two addresses", balancer: "behind a balancer" 
 
 export const CELLS: readonly Cell[] = Object.entries(FAULTS).flatMap(([fault, nodes]) =>
   (["lock", "permit", "job"] as const).flatMap((kind) =>
-    [1, 16, 17, 300].flatMap((count) =>
+    [1, 17, 300].flatMap((count) =>
       (["addresses", "balancer"] as const).map((route) => ({
         name: `${kind}s, ${count} ${ROUTES[route]}, outlast ${fault}`,
         ...{ kind, count, nodes, route },

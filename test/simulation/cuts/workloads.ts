@@ -86,15 +86,14 @@ function claimWorkload(
   return { name, calls, outlastsLease, start } satisfies Workload;
 }
 
-/** The caller has so many claims that a group renews them. A fault that leaves it a node must cost it none of the others. */
+/** A group renews several claims of the caller. A fault that leaves it a node must cost it none of the others. */
 function groupWorkload(
   name: string,
   take: (client: Client, name: string) => Promise<Claim>,
 ): Workload {
   const start = (story: CutStory): StartedWorkload => {
     const caller = story.connect("caller", story.callersNodes, true);
-    const others = Array.from({ length: 17 }, (_, i) => story.value(take(caller, `other-${i}`)));
-    story.pass(NEXT_RENEWAL_MS); // the first 16 join the group after a renewal of their own
+    const others = Array.from({ length: 2 }, (_, i) => story.value(take(caller, `other-${i}`)));
     let open = 2;
     const errors: string[] = [];
     const run = async (client: Client, workMs: number): Promise<void> => {
@@ -124,7 +123,7 @@ const withPermit: Hold = ({ api }, work) => api.semaphore(NAME, 1).withPermit(wo
 const tryPermit: Hold = ({ api }, work) =>
   api.semaphore(NAME, 1).withPermit(work, { timeoutMs: 0 });
 
-/** `otherJobs`: further schedules of the caller, whose jobs run all the time. With 16, the client shares its waits and renewals. */
+/** `otherJobs`: further schedules of the caller, whose jobs run all the time. */
 function attemptWorkload(
   name: string,
   calls: Workload["calls"],
@@ -227,7 +226,7 @@ function attachmentWorkload(name: string, rivalsNode: "first" | "second"): Workl
   };
 }
 
-/** The second `AcquireLock` or `AcquireSemaphore` is a renewal. The first `AcquireRun` only declares the schedule. */
+/** Without shared requests, the second `AcquireLock` or `AcquireSemaphore` is a renewal. The first `AcquireRun` only declares the schedule. */
 export const WORKLOADS = {
   freeLock: claimWorkload(
     "a free lock",
@@ -257,13 +256,18 @@ export const WORKLOADS = {
   groupedPermit: groupWorkload("a permit in a group", ({ api }, name) =>
     api.semaphore(name, 1).acquire(),
   ),
-  attempt: attemptWorkload("an attempt", ["AcquireRun 2", "RenewRun 1", "FinishRun 1"]),
-  longAttempt: attemptWorkload("a long attempt", ["RenewRun 1"], { outlastsLease: true }),
-  sharedAttempt: attemptWorkload("an attempt beside 16 running jobs", ["AcquireRun 2"], {
-    otherJobs: 16,
+  attempt: attemptWorkload("an attempt", [
+    "AwaitRuns 1",
+    "AcquireRun 2",
+    "RenewRuns 1",
+    "FinishRun 1",
+  ]),
+  longAttempt: attemptWorkload("a long attempt", ["RenewRuns 1"], { outlastsLease: true }),
+  sharedAttempt: attemptWorkload("an attempt beside 2 running jobs", ["AcquireRun 2"], {
+    otherJobs: 2,
   }),
-  longSharedAttempt: attemptWorkload("a long attempt beside 17 running jobs", ["RenewRuns 1"], {
-    otherJobs: 17,
+  longSharedAttempt: attemptWorkload("a long attempt beside 2 running jobs", ["RenewRuns 1"], {
+    otherJobs: 2,
     outlastsLease: true,
   }),
   attachment: attachmentWorkload("an attachment with a rival at its node", "first"),

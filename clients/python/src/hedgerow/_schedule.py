@@ -51,7 +51,7 @@ class _State(Enum):
     The schedule asks for an immediate response, so the program learns at once of a mistake such as a bad expression.
     """
     UNDECLARED = auto()
-    """The cluster does not accept the cron expression yet, as when one of its nodes is too old to parse it.
+    """The cluster does not accept the cron expression yet.
 
     The schedule waits in an AcquireRun of its own, since the shared request AwaitRuns would not return that error.
     """
@@ -175,12 +175,14 @@ class Schedule:
 
     async def _await_attempt(self, stopping: Signal) -> _Attempt | None:
         """Waits for the schedule's next attempt. Returns None if the wait has ended without a confirmed attempt."""
-        if self._state is _State.UNDECLARED or (self._state is not _State.NEW and not self._shared.shares_waits):
+        if self._state is _State.UNDECLARED:
             return await self._request_attempt(None, stopping)
-        if self._state is _State.IDLE:
-            await self._shared.waits.until_due(self._definition, stopping)
+        is_refused = self._state is _State.IDLE and not await self._shared.waits.until_due(self._definition, stopping)
+        # Also after a refusal the limited call comes first. If it fails too, thousands of waits would only open
+        # connections.
         async with self._shared.start(stopping):
-            return await self._request_attempt(Duration(), stopping)
+            attempt = await self._request_attempt(Duration(), stopping)
+        return await self._request_attempt(None, stopping) if is_refused and attempt is None else attempt
 
     async def _request_attempt(self, wait: Duration | None, stopping: Signal) -> _Attempt | None:
         """Calls AcquireRun, and confirms the attempt in its response. Only this method changes `_state`.

@@ -60,7 +60,7 @@ class Schedules:
         timeout = None if request.timeout is None else request.timeout.to_seconds()
         declared = Job(request.name, function, timeout, grace, self._closing, self._calls.waits, self._work)
         schedule = Schedule(self._calls, self._shared, request, declared)
-        background = self._group.start(lambda stopping: self._run(schedule, stopping))
+        background = self._group.start(schedule.run)
         self._by_name[request.name] = background
         # If no node has responded to the previous schedule yet, do not wait for this one. In an outage, a program
         # with many schedules would otherwise wait once for each.
@@ -85,13 +85,6 @@ class Schedules:
         """
         self.stop()
         await self._group.close(None)
-
-    async def _run(self, schedule: Schedule, stopping: Signal) -> None:
-        self._shared.schedule_count += 1
-        try:
-            await schedule.run(stopping)
-        finally:
-            self._shared.schedule_count -= 1
 
 
 def build_run_request(

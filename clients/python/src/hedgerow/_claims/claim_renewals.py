@@ -7,7 +7,7 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.batch_request import BatchRequest
 from .._transport.connection import Connection
-from .._transport.retry_rules import is_transient
+from .._transport.retry_rules import needs_own_calls
 from .._transport.waiting_call import WaitingCall
 from .._transport.wire_errors import interrupted_error
 from .claim import RenewalResult, SharedRenewals
@@ -34,9 +34,9 @@ async def _renew_claims(claims: list[ClaimRenewal], connection: Connection, time
     try:
         response = await _call(connection, b"".join([claim.encoded for claim in claims]), timeout)
     except HedgerowError as error:
-        if is_transient(error):
-            raise
-        return None  # each claim gets its own error, with its own token
+        if needs_own_calls(error):
+            return None
+        raise
     if response is None:
         return None
     failed = dict.fromkeys(response.failed, HedgerowError("unavailable", response.error))

@@ -27,7 +27,7 @@ _MAX_DUPLICATE_WEIGHT = 256
 _CLAIMS_PER_WEIGHT = 64
 """A duplicate weighs its number of claims divided by this number, rounded up."""
 _REFUSED = 10
-"""Seconds without shared requests after a node or proxy has refused one. In a rollout a newer node follows soon."""
+"""Seconds without shared requests after a node or proxy has refused one."""
 
 
 @dataclass(eq=False, slots=True)
@@ -153,7 +153,8 @@ class RenewalGroup:
     def _apply(self, claims: list[Claim], result: RenewalResult, sent_at: float) -> None:
         time, (lease, unrenewed), members = now(), result, self.members
         deadline, renew_at = sent_at + lease, sent_at + share_of_lease(lease, RENEWAL_SHARE)
-        is_shared, may_share = self._shared is not None, self.kind.shares(time) and claims[0].grant.shared is not None
+        is_shared = self._shared is not None
+        may_share = time >= self.kind.refused_until and claims[0].grant.shared is not None
         for position, claim in enumerate(claims):
             if claim not in members:
                 continue

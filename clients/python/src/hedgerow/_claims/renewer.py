@@ -9,9 +9,6 @@ from .._transport.calls import Calls
 from .claim import Claim
 from .renewal_group import RenewalGroup, RenewalRequest
 
-_MAX_UNSHARED_CLAIMS = 16
-"""Above this number of claims of one kind, they share requests. Users' token functions know the calls of fewer."""
-
 
 @dataclass
 class ClaimKind:
@@ -24,9 +21,6 @@ class ClaimKind:
     groups: list[RenewalGroup] = field(default_factory=list)
     duplicates: dict[RenewalRequest, None] = field(default_factory=dict)
     """The duplicates that count towards the client's limit, oldest first."""
-
-    def shares(self, time: float) -> bool:
-        return self.count > _MAX_UNSHARED_CLAIMS and time >= self.refused_until
 
 
 class Renewer:
@@ -57,7 +51,7 @@ class Renewer:
 
     def _join(self, claim: Claim, kind: ClaimKind) -> None:
         shared = claim.grant.shared
-        if shared is None or claim.needs_own_call or not kind.shares(now()):
+        if shared is None or claim.needs_own_call or now() < kind.refused_until:
             group = RenewalGroup(self, kind)
         elif unfilled := [each for each in kind.groups if len(each.members) < shared.max_claims]:
             group = unfilled[0]

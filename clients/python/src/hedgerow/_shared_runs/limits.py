@@ -2,8 +2,6 @@
 
 REQUEST_TIMEOUT = 25
 """Seconds until a request that waits for a due job times out. Proxies end idle requests after 30 seconds or more."""
-MAX_ALONE = 16
-"""Up to this many schedules each wait in a request of their own. Beyond that, they share requests."""
 MAX_SHARED = 250
 """Maximum schedules in one shared request: an AwaitRuns waits for them, and a RenewRuns renews their locks."""
 COLLECT_TIME = 0.1

@@ -15,9 +15,7 @@ from .._runtime.clock import now
 from .._runtime.signal import Signal, interrupted_by
 from .._tasks import pause
 from .._transport.calls import Calls
-from .limits import MAX_ALONE
 from .run_renewals import RunRenewals
-from .run_service_calls import RunServiceCalls
 from .shared_waits import SharedWaits
 
 _MAX_RUN_CALLS = 32
@@ -59,18 +57,11 @@ class _CallLimit:
 class SharedRuns:
     def __init__(self, calls: Calls, renewer: Renewer) -> None:
         self.renewer = renewer
-        self.schedule_count = 0
-        self._run_service = RunServiceCalls(calls)
-        self.waits = SharedWaits(calls, self._run_service)
-        self.renewals = RunRenewals(self._run_service)
+        self.waits = SharedWaits(calls)
+        self.renewals = RunRenewals(calls)
         self._starts = _CallLimit()
         self._finishes = _CallLimit()
         self._next_slow_start_at = -math.inf
-
-    @property
-    def shares_waits(self) -> bool:
-        """Whether idle schedules wait in `waits`. Otherwise each waits in an AcquireRun of its own."""
-        return self.schedule_count > MAX_ALONE and not self._run_service.is_refused
 
     @asynccontextmanager
     async def start(self, stopping: Signal) -> AsyncIterator[None]:

@@ -11,9 +11,9 @@ from .._runtime.clock import now
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import Timer
 from .._transport.calls import Calls
+from .._transport.retry_rules import needs_own_calls
 from .._transport.service import Service
 from .limits import COLLECT_TIME, MAX_SHARED, REQUEST_TIMEOUT
-from .run_service_calls import RunServiceCalls
 
 _RETRY_PAUSE = 1
 """Seconds before a failed AwaitRuns is sent again. The failed call has already retried with back-off."""
@@ -23,6 +23,7 @@ _RETRY_PAUSE = 1
 class _Waiter:
     schedule: pb.AcquireRunRequest
     due: asyncio.Event
+    is_refused: bool = False
     request: "_Request | None" = None
     """The request that names this schedule. None while the waiter is in `_unsent`."""
 
@@ -44,20 +45,22 @@ class SharedWaits:
     its own.
     """
 
-    def __init__(self, calls: Calls, run_service: RunServiceCalls) -> None:
+    def __init__(self, calls: Calls) -> None:
         self._calls = calls
-        self._run_service = run_service
         self._unsent: dict[_Waiter, None] = {}
         self._not_full: _Request | None = None
         """The only request in flight with fewer than MAX_SHARED schedules."""
         self._timer: Timer | None = None
         self._send_at = math.inf
         self._warn_at = -math.inf
+        self._has_warned_of_refusal = False
+        """Whether a refusal has been logged since the last successful request."""
 
-    async def until_due(self, schedule: pb.AcquireRunRequest, stopping: Signal) -> None:
+    async def until_due(self, schedule: pb.AcquireRunRequest, stopping: Signal) -> bool:
         """Returns when the schedule should ask for its due job with AcquireRun.
 
-        Retries failed requests. If `stopping` is set, raises its reason.
+        Returns False if the request is refused. The schedule must then wait in an AcquireRun of its own. Retries other
+        failures. If `stopping` is set, raises its reason.
         """
         waiter = _Waiter(schedule, asyncio.Event())
         self._unsent[waiter] = None
@@ -71,6 +74,7 @@ class SharedWaits:
             self._unsent.pop(waiter, None)
             self._send_within(COLLECT_TIME)
             raise
+        return not waiter.is_refused
 
     def _send_within(self, delay: float) -> None:
         """Plans `_send_all` for at most `delay` from now, or cancels it if no waiter is queued."""
@@ -96,22 +100,25 @@ class SharedWaits:
 
     async def _send(self, request: _Request) -> None:
         message = pb.AwaitRunsRequest(schedules=[waiter.schedule for waiter in request.waiters])
-        delay = 0
+        delay, is_refused = 0, False
         try:
-            response = await self._run_service.call(Service.await_runs, message, REQUEST_TIMEOUT)
-            # `response` is None if a node or proxy has refused AwaitRuns. All the request's schedules are then woken,
-            # and call AcquireRun themselves.
-            due = set(range(len(request.waiters)) if response is None else response.due)
+            due = set((await self._calls.call(Service.await_runs, message, "read", REQUEST_TIMEOUT)).due)
+            self._has_warned_of_refusal = False
         except HedgerowError as error:
-            due, delay = set(), _RETRY_PAUSE
-            self._warn(error)
+            due, is_refused = set(), needs_own_calls(error)
+            if is_refused:
+                self._warn_of_refusal(error)
+            else:
+                delay = _RETRY_PAUSE
+                self._warn(error)
         if request.task is None:
             return
         request.task = None
         self._end(request)
         for position, waiter in enumerate(request.waiters):
-            if position in due:
+            if is_refused or position in due:
                 del self._unsent[waiter]
+                waiter.is_refused = is_refused
                 waiter.due.set()
         self._send_within(delay)
 
@@ -126,6 +133,11 @@ class SharedWaits:
             self._not_full = None
         for waiter in request.waiters:
             waiter.request = self._unsent[waiter] = None
+
+    def _warn_of_refusal(self, error: HedgerowError) -> None:
+        if not self._has_warned_of_refusal:
+            logger.warning("the requests that schedules share are refused, so each schedule makes its own: %s", error)
+        self._has_warned_of_refusal = True
 
     def _warn(self, error: HedgerowError) -> None:
         if now() >= self._warn_at:

@@ -26,6 +26,14 @@ def is_transient(error: HedgerowError) -> bool:
     return error.code in _NO_EFFECT_CODES or is_outcome_unknown(error)
 
 
+def needs_own_calls(error: HedgerowError) -> bool:
+    """Whether a request for many claims or schedules has failed with an error that no outage explains.
+
+    It may concern only one of them, the request's token, or its path at a proxy. So each must make its own call.
+    """
+    return not is_transient(error)
+
+
 def lacks_route(error: HedgerowError) -> bool:
     """Whether a proxy has sent 404. The address is wrong, or the proxy has no ready pod, as with Traefik."""
     return error._reason == "no_route"

@@ -1,15 +1,15 @@
 module examples
 
-go 1.24.0
+go 1.27.0
 
 replace hedgerow => ../clients/go
 
 require (
-	github.com/lib/pq v1.10.9
+	github.com/lib/pq v1.12.3
 	hedgerow v0.0.0-00010101000000-000000000000
 )
 
 require (
-	connectrpc.com/connect v1.19.2 // indirect
+	connectrpc.com/connect v1.21.1 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -36,7 +36,7 @@ async function writeTypeScriptPages(): Promise<void> {
 }
 
 if (Bun.which(PYTHON_INTERPRETER) === null) {
-  console.error(`${PYTHON_INTERPRETER} is missing: install Python 3.11 or later`);
+  console.error(`${PYTHON_INTERPRETER} is missing: install Python 3.15 or later`);
   process.exit(1);
 }
 await rm(out, { recursive: true, force: true });

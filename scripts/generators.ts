@@ -31,7 +31,7 @@ export const GENERATORS: Readonly<Record<string, Generator>> = {
   },
   python: {
     folders: ["clients/python/src/hedgerow/_gen"],
-    needs: { program: "python3", fix: "install Python 3.11 or later" },
+    needs: { program: "python3", fix: "install Python 3.15 or later" },
     commands: (output) => [
       [process.execPath, "scripts/python.ts"],
       bufCommand("clients/python/buf.gen.yaml", output),

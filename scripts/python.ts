@@ -63,7 +63,7 @@ async function installTools(): Promise<void> {
   if ((await installed.exists()) && (await installed.text()) === wanted) return;
   if (Bun.which(PYTHON_INTERPRETER) === null) {
     console.error(
-      `${PYTHON_INTERPRETER} is missing: install Python 3.11 or later, with its module venv`,
+      `${PYTHON_INTERPRETER} is missing: install Python 3.15 or later, with its module venv`,
     );
     process.exit(1);
   }

@@ -1,5 +1,6 @@
 // Checks a node's options and starts it, with the optional parts that `node/` may not import.
 
+import type { HedgerowNode } from "./api/node.ts";
 import { stderrLogger } from "./observe/format.ts";
 import { guardedLogger } from "./observe/logger.ts";
 import { outsideTraces } from "./observe/trace-context.ts";

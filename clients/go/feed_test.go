@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Tests of feeds in simulated time, beyond the table in test/client-rules: tokens, contexts, memory and thousands of items.
 
 package hedgerow_test

@@ -1,9 +1,9 @@
 module hedgerow
 
-go 1.24.0
+go 1.27.0
 
 require (
-	connectrpc.com/connect v1.19.2
+	connectrpc.com/connect v1.21.1
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -1,4 +1,4 @@
-//go:build rules && go1.25
+//go:build rules
 
 // The runner of the Go client for the table in test/client-rules. It simulates the clock and the connections, and makes
 // the public calls. It is a test file, since synctest needs a test.

@@ -1,4 +1,4 @@
-//go:build rules && go1.25
+//go:build rules
 
 // The runner's handlers. They follow the script in their message: see "Scripts" in test/client-rules/README.md.
 

@@ -1,4 +1,4 @@
-//go:build rules && go1.25
+//go:build rules
 
 // The runner's spill stores and streams: see transfer-call.ts, and "Batches" in README.md, both in test/client-rules.
 

@@ -1,4 +1,4 @@
-//go:build rules && go1.25
+//go:build rules
 
 // The runner's jobs and tasks that follow a script: see "Scripts of work" in test/client-rules/README.md.
 

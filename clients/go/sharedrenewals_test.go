@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // The requests that many schedules and many locks share, in simulated time. CI runs these tests with the race detector.
 
 package hedgerow_test

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Tests in simulated time, of what the table in test/client-rules does not see: logs, contexts and Go's own calls.
 
 package hedgerow_test

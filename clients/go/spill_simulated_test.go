@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Spill stores in simulated time. Such a test also fails if a goroutine outlasts it.
 
 package hedgerow_test

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Tests of topics in simulated time, beyond the table in test/client-rules: loops, contexts, tokens and shared bytes.
 
 package hedgerow_test

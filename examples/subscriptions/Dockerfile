@@ -1,5 +1,5 @@
 # The image of the Python service. Needs the folder third_party, into which docs/start.md copies the client.
-FROM python:3.13-slim
+FROM python:3.15-slim
 WORKDIR /app
 COPY third_party third_party
 RUN pip install --no-cache-dir ./third_party/hedgerow-python fastapi uvicorn 'psycopg[binary]'

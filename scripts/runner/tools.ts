@@ -69,12 +69,12 @@ function conda(specs: string, variable: string, path: string): FolderTool {
   };
 }
 
-/** A release of npm, installed as users do it, beside a Node that it supports. */
-function npm(version: string, nodeVersion: string): FolderTool {
-  const script = `micromamba create -y -p "$0" -c conda-forge nodejs=${nodeVersion}
+/** A release of npm, installed as users do it, beside a Node of its own. */
+function npm(version: string): FolderTool {
+  const script = `micromamba create -y -p "$0" -c conda-forge nodejs=26
     PATH="$0/bin:$PATH" npm install --global --prefix "$0" npm@${version}`;
   return {
-    pins: [version, nodeVersion],
+    pins: [version],
     install: (folder) => ["sh", "-ec", script, folder],
     paths: (folder) => ({ TEST_NPMS: join(folder, "bin") }),
   };
@@ -85,16 +85,6 @@ function go(module: string): FolderTool {
     pins: [module],
     install: (folder) => ["env", `GOBIN=${folder}`, "go", "install", module],
     paths: (folder) => ({ PATH: folder }),
-  };
-}
-
-/** A release of Go, which the installed `go` fetches as a module. */
-function goToolchain(name: string): FolderTool {
-  const fetch = `mkdir -p "$0" && GOTOOLCHAIN=${name} go version`;
-  return {
-    pins: [name],
-    install: (folder) => ["sh", "-c", fetch, folder],
-    paths: () => ({ TEST_GO_TOOLCHAINS: name }),
   };
 }
 
@@ -150,19 +140,12 @@ const TOOLS = {
     "bin",
   ),
   deno: conda("deno=2.8", "TEST_DENO", "bin/deno"),
-  "newest-node": conda("nodejs", "TEST_NODES", "bin/node"),
-  node20: conda("nodejs=20", "TEST_NODES", "bin/node"),
-  "newest-python": conda("python=3.14", "TEST_PYTHONS", "bin/python"),
-  "free-threaded-python": conda("python-freethreading=3.14", "TEST_PYTHONS", "bin/python"),
   postgres18: conda("postgresql=18", "PATH", "bin"),
   traefik: conda("traefik=3.7", "PATH", "bin"),
   sqlite39: conda("libsqlite=3.39", "TEST_OLD_SQLITE", "lib/libsqlite3.so.0"),
 
-  "oldest-npm": npm("10.8.2", "20"),
-  "newest-npm": npm("12.2.3", "24.16"),
-
-  "oldest-go": goToolchain("go1.24.0"),
-  "newest-go": goToolchain("go1.27.1"),
+  "oldest-npm": npm("11.21.3"),
+  "newest-npm": npm("12.2.3"),
 
   connectconformance: go("connectrpc.com/conformance/cmd/connectconformance@v1.0.7"),
   h2spec: go("github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"),

@@ -1,6 +1,6 @@
 // Cursors, page tokens and versions that a caller has damaged.
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatCursor, parseCursor } from "../../src/keys/read/cursor.ts";
 import { formatPosition, parsePosition } from "../../src/actors/inbox/admin/listed-call.ts";
 import { Story } from "../simulation/scenarios/world.ts";

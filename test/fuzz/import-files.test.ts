@@ -1,7 +1,7 @@
 // Files for `hedgerow import`, in chunks of any size, truncated and damaged.
 import { expect } from "bun:test";
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ExportRecords } from "../../src/cli/transfer/export-records.ts";
 import { KeySpool, type SpooledKey } from "../../src/cli/transfer/key-spool.ts";
 import { ProgressLine } from "../../src/cli/transfer/progress-line.ts";
@@ -71,7 +71,7 @@ const chunkSizes = fc.integer({ min: 1, max: 100 });
 
 test("a file gives its entries in chunks of any size", async () => {
   await checkProperty(
-    fc.asyncProperty(files, chunkSizes, async ({ entries, bytes }, chunkBytes) => {
+    fc.property(files, chunkSizes, async ({ entries, bytes }, chunkBytes) => {
       const sorted = entries.toSorted((a, b) => Buffer.from(a.key).compare(Buffer.from(b.key)));
       expect(await read(bytes, chunkBytes)).toEqual(
         sorted.map((entry) => ({ ...entry, ttlMs: null, index: expect.any(Number) })),
@@ -81,7 +81,7 @@ test("a file gives its entries in chunks of any size", async () => {
 });
 
 test("a file that is truncated at any byte is refused", async () => {
-  const check = fc.asyncProperty(files, async ({ bytes }) => {
+  const check = fc.property(files, async ({ bytes }) => {
     for (let length = 0; length < bytes.length; length++) {
       const code = await read(bytes.subarray(0, length), 64).catch((error) => error.code);
       expect(code, `${length} bytes`).toBe("invalid_argument");
@@ -93,7 +93,7 @@ test("a file that is truncated at any byte is refused", async () => {
 test("a damaged file is read, or refused as invalid", async () => {
   const damage = fc.tuple(fc.nat(), fc.nat(5), fc.uint8Array({ maxLength: 3 }));
   await checkProperty(
-    fc.asyncProperty(
+    fc.property(
       files,
       damage,
       chunkSizes,

@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DUE_KINDS, dueKey, dueRows, parseDueRow } from "../../src/keys/expiry/due-rows.ts";
 import { checkKey } from "../../src/limits.ts";
 import { checkProperty, test } from "./kit/rounds.ts";

@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   floorOfPrefix,
   parseFolderFloors,

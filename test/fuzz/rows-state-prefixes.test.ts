@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../src/errors.ts";
 import { mergeTrimProgress, trimLimitOf } from "../../src/keys/expiry/trim-progress.ts";
 import { parseHistorySetting } from "../../src/keys/state-prefixes/history-setting.ts";

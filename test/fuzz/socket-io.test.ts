@@ -1,6 +1,6 @@
 // The messages between Socket.IO servers.
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { webRandom } from "../../src/runtime/web.ts";
 import { decodeLine, encodeLine } from "../../src/socket-io/message-lines.ts";
 import { checkProperty, test } from "./kit/rounds.ts";

@@ -8,7 +8,7 @@ export const GO_CLIENT = join(import.meta.dir, "../../clients/go");
 /** The `go.mod` of the tests' Go programs. */
 export const MODULE = `module example.com/app
 
-go 1.24
+go 1.27.0
 
 require (
 	google.golang.org/grpc v1.84.0

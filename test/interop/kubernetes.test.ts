@@ -14,7 +14,7 @@ const VERSION = "1.30";
 
 const POD_SECURITY_MODULE = `module example.com/podsecurity
 
-go 1.24
+go 1.27.0
 
 require k8s.io/pod-security-admission v0.30.1
 `;

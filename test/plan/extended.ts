@@ -73,7 +73,6 @@ const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
 const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const CLIENT_INSTALLERS = "test/repo/package/client-installers.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
-const CLIENT_RUNTIMES = inFolder("repo/long", "go-versions", "python-versions");
 const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder(
@@ -155,7 +154,6 @@ export const EXTENDED_ONLY: readonly string[] = [
   FROZEN_NODE,
   CLIENT_INSTALLERS,
   OLDEST_BUN,
-  CLIENT_RUNTIMES,
   MEASURED,
   STARVED_NODES,
   FAILOVER_TIMES,
@@ -336,7 +334,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     files: [...inFolder("interop", "{spill,stream}-trial"), ...BULK_TRIALS, SPILL_STOPS],
     dependsOn: BULK,
     lanes: 2,
-    needs: ["nginx", "node20", ...CLIENT_NEEDS],
+    needs: ["nginx", ...CLIENT_NEEDS],
     isLong: true,
   },
   processes: {
@@ -446,7 +444,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       `${PYTHON}/{channels,_close_on_signal}.py`,
     ].flat(),
     lanes: 2,
-    needs: ["redis", "python-client", "newest-python", ...CLUSTER_NEEDS],
+    needs: ["redis", "python-client", ...CLUSTER_NEEDS],
   },
   release: {
     files: [
@@ -477,7 +475,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   runtimes: {
     files: [
       OLDEST_BUN,
-      ...CLIENT_RUNTIMES,
       ...inFolder("repo/package", "connect", "attach", "close-on-signal"),
       FAKE_TIMERS,
       FROZEN_NODE,
@@ -493,16 +490,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       `${PYTHON}/_runtime/**`,
     ].flat(),
     lanes: 1,
-    needs: [
-      "node20",
-      "newest-node",
-      "deno",
-      "oldest-go",
-      "newest-go",
-      "newest-python",
-      "free-threaded-python",
-      ...CLUSTER_NEEDS,
-    ],
+    needs: ["deno", ...CLUSTER_NEEDS],
   },
   postgres18: {
     files: ["test/contract/postgres/", "test/kit/postgres/"],

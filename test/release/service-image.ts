@@ -26,17 +26,17 @@ const TOOLCHAINS: Readonly<Record<LanguageName, () => Promise<Toolchain>>> = {
     const prefix = (await $`python3 -c ${"import sys; print(sys.base_prefix)"}`.text()).trim();
     const variables = `ENV PATH=/venv/bin:${PATH} PIP_CERT=${SSL_CERT_FILE}`;
     const lines = [`RUN ${prefix}/bin/python3 -m venv /venv`, variables];
-    return { image: "docker.io/library/python:3.13-slim", folders: [prefix], lines };
+    return { image: "docker.io/library/python:3.15-slim", folders: [prefix], lines };
   },
   async Node() {
     const bin = dirname(await realpath(NEWEST_NPM.programs[0] ?? ""));
     const lines = [`ENV PATH=${bin}:${PATH} NODE_EXTRA_CA_CERTS=${SSL_CERT_FILE}`];
-    return { image: "docker.io/library/node:24-slim", folders: [dirname(bin)], lines };
+    return { image: "docker.io/library/node:26-slim", folders: [dirname(bin)], lines };
   },
   async Go() {
     const goRoot = (await $`go env GOROOT`.text()).trim();
     const lines = [`ENV PATH=${goRoot}/bin:${PATH}`];
-    return { image: "docker.io/library/golang:1.26", folders: [goRoot], lines };
+    return { image: "docker.io/library/golang:1.27", folders: [goRoot], lines };
   },
 };
 

@@ -66,7 +66,7 @@ export async function buildRelease(release: Release): Promise<string> {
 /** Builds etcd 3.6 from its Go module. Returns the program's path. */
 export const buildEtcd = cached(async (root: string): Promise<string> => {
   if (Bun.which("go") === null)
-    throw new NotHere("etcd 3.6 is built from source: install Go 1.24 or later");
+    throw new NotHere("etcd 3.6 is built from source: install Go 1.27 or later");
   const program = join(outputOf(root), "etcd");
   const folder = join(CONTENDERS, "etcd-server");
   const { exitCode } = await $`go build -buildvcs=false -o ${program}`.cwd(folder).nothrow();

@@ -1,7 +1,7 @@
 // Checks that a healthy holder of thousands of claims loses none when nodes change, and measures the cost of its renewals.
 // `--rounds` is the number of events of each kind, and `--count` that of a client's claims of each kind.
 import { findPostgres } from "../../../test/kit/postgres/server.ts";
-import { RELEASE_30618175, RELEASE_FAB46E51 } from "../../../test/kit/released.ts";
+import { LAST_RELEASE } from "../../../test/kit/released.ts";
 import {
   NotHere,
   type ScriptedBenchmark,
@@ -21,26 +21,19 @@ const WARM_UP_MS = 3_000;
 const CALM_MS = 4_500;
 /** Linux counts CPU time in steps of 10 ms, and an idle client needs only two of them in a second. */
 const IDLE_MS = 15_000;
-/** Maximum CPU time of idle locks, as a multiple of 0.10.0's. */
+/** Maximum CPU time of idle locks, as a multiple of the last release's. */
 const MAX_IDLE_RATIO = 1.1;
 const TITLE_WIDTH = 40;
 const COLUMN_WIDTH = 12;
 
-/** The last release whose nodes and clients renew each lock and permit by a call of its own. */
-const older = (): Promise<string> => buildRelease(RELEASE_FAB46E51);
-const withGroups = (): Promise<string> => buildRelease(RELEASE_30618175);
+const released = (): Promise<string> => buildRelease(LAST_RELEASE);
 const current = (): Promise<string> => buildBinary(repository).then(() => repository);
 
 const BUILDS = {
   today: async () => ({ nodes: await current(), clients: repository }),
-  "0.9.0": async () => ({ nodes: await older(), clients: await older() }),
-  "0.10.0": async () => ({ nodes: await withGroups(), clients: await withGroups() }),
-  "older nodes": async () => ({ nodes: await older(), clients: repository }),
-  "older nodes, clients of 0.10.0": async () => ({
-    nodes: await older(),
-    clients: await withGroups(),
-  }),
-  "older clients": async () => ({ nodes: await current(), clients: await older() }),
+  "last release": async () => ({ nodes: await released(), clients: await released() }),
+  "released nodes": async () => ({ nodes: await released(), clients: repository }),
+  "released clients": async () => ({ nodes: await current(), clients: await released() }),
 } satisfies Record<string, () => Promise<Builds>>;
 type BuildName = keyof typeof BUILDS;
 
@@ -97,17 +90,11 @@ function judgeLosses(
   lost: Partial<Record<BuildName, number>>,
   { rounds, count = CLAIMS_OF_A_KIND }: ScriptOptions,
 ): Verdict[] {
-  const { today, "older nodes": onOlder, "older nodes, clients of 0.10.0": limit } = lost;
-  const verdicts: Verdict[] = [];
-  if (today !== undefined) {
-    const text = `${rounds} rounds of events cost none of ${count} claims of each kind in each client`;
-    verdicts.push({ text, figure: today, met: today === 0 });
-  }
-  if (onOlder !== undefined && limit !== undefined) {
-    const text = `on 0.9.0's nodes the clients lose at most ${limit} claims, as those of 0.10.0 do`;
-    verdicts.push({ text, figure: onOlder, met: onOlder <= limit });
-  }
-  return verdicts;
+  return (["today", "released nodes", "released clients"] as const).flatMap((build) => {
+    const figure = lost[build];
+    const text = `${build}: ${rounds} rounds of events cost none of ${count} claims of each kind in each client`;
+    return figure === undefined ? [] : [{ text, figure, met: figure === 0 }];
+  });
 }
 
 async function runIdleLocks(
@@ -126,12 +113,12 @@ async function runIdleLocks(
       periods.push(report.add(`idle, ${build}`, await load.measure(() => Bun.sleep(IDLE_MS))));
     return periods;
   };
-  const [before, today] = [await measure("0.10.0"), await measure("today")];
+  const [before, today] = [await measure("last release"), await measure("today")];
   // A lost lock costs no renewals, so it would improve the ratio.
   const isWhole = sum(today.map(({ lost }) => lost)) === 0;
   return [language, "nodes", "database"].map((party) => {
     const figure = medianOf(today, party) / medianOf(before, party);
-    const text = `${count} idle locks in ${language}: CPU time of ${party} at most ${MAX_IDLE_RATIO} times 0.10.0's`;
+    const text = `${count} idle locks in ${language}: CPU time of ${party} at most ${MAX_IDLE_RATIO} times the last release's`;
     return { text, figure, met: isWhole && figure <= MAX_IDLE_RATIO };
   });
 }

@@ -1,6 +1,6 @@
 module bench
 
-go 1.24.0
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/client/v3 v3.6.5
@@ -8,7 +8,7 @@ require (
 )
 
 require (
-	connectrpc.com/connect v1.19.2 // indirect
+	connectrpc.com/connect v1.21.1 // indirect
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.5.0 // indirect
 	github.com/gogo/protobuf v1.3.2 // indirect

@@ -277,13 +277,13 @@ type HedgerowServiceClient interface {
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
 	// Appends a version to a key. The database has committed the version before the response is sent.
 	//
-	//   - `conflict`: the key's newest version differs from `if_version`. Read the key and decide again. If the error has
-	//     no `current`, the `id` exists with another value or lifetime: use a new `id`.
-	//   - `fenced`: the lock in `fence` has a different token now. Nothing was written. Acquire the lock again.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the version may have been written. Repeat the call with the same `id`,
-	//     which writes the version only once. The first call may still take effect after the second was refused, unless
-	//     that refusal is permanent: `fenced`, or a `conflict` for an `if_version` other than empty and `-`.
-	//   - `expired`: `valid_until` has passed. This call wrote nothing.
+	// - `conflict`: the key's newest version differs from `if_version`. Read the key and decide again. If the error has
+	//   no `current`, the `id` exists with another value or lifetime: use a new `id`.
+	// - `fenced`: the lock in `fence` has a different token now. Nothing was written. Acquire the lock again.
+	// - `timeout`, `outcome_unknown`, `stopped`: the version may have been written. Repeat the call with the same `id`,
+	//   which writes the version only once. The first call may still take effect after the second was refused, unless
+	//   that refusal is permanent: `fenced`, or a `conflict` for an `if_version` other than empty and `-`.
+	// - `expired`: `valid_until` has passed. This call wrote nothing.
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Checks conditions, puts keys and deletes keys, all or nothing. Use it also for one put with `ttl` or `ephemeral`.
 	// The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
@@ -316,10 +316,10 @@ type HedgerowServiceClient interface {
 	// Sends a message to the leader's handler, and returns the handler's reply. Waits while the cluster has no leader.
 	// The handler gets the message at most once.
 	//
-	//   - `no_handler`: the leader has no handler for messages. Configure a handler on all nodes.
-	//   - `handler_failed`: the handler failed. The log of the handler's node has the reason.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the handler may have received the message. Check its effect before you
-	//     send the message again.
+	// - `no_handler`: the leader has no handler for messages. Configure a handler on all nodes.
+	// - `handler_failed`: the handler failed. The log of the handler's node has the reason.
+	// - `timeout`, `outcome_unknown`, `stopped`: the handler may have received the message. Check its effect before you
+	//   send the message again.
 	Send(context.Context, *SendRequest) (*SendResponse, error)
 	// Returns the owner of a key, as the node knows it. Needs nodes with the option `--shards`, else `not_supported`.
 	Owner(context.Context, *OwnerRequest) (*OwnerResponse, error)
@@ -344,10 +344,10 @@ type HedgerowServiceClient interface {
 	Broadcast(context.Context, *BroadcastRequest) (*connect.ServerStreamForClient[BroadcastResponse], error)
 	// Opens a stream to the leader's stream handler. Messages flow in both directions at the same time.
 	//
-	//   - `not_leader`: another node leads now. Open a new stream.
-	//   - `outcome_unknown`: the connection to the leader broke. The handler may have received your last messages. Open a
-	//     new stream. Send those messages again only if the handler can handle a message twice.
-	//   - `no_handler`, `handler_failed`: as for Send.
+	// - `not_leader`: another node leads now. Open a new stream.
+	// - `outcome_unknown`: the connection to the leader broke. The handler may have received your last messages. Open a
+	//   new stream. Send those messages again only if the handler can handle a message twice.
+	// - `no_handler`, `handler_failed`: as for Send.
 	StreamToLeader(context.Context) (*connect.BidiStreamForClientSimple[StreamToLeaderRequest, StreamToLeaderResponse], error)
 	// Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
 	// fails, its last response has the failure, and the others continue.
@@ -424,10 +424,10 @@ type HedgerowServiceClient interface {
 	// If the response to an acquisition is lost, retry with the same `acquisition_id`: the node that granted the lock
 	// returns that grant. Otherwise the lock may stay locked until its lease expires.
 	//
-	//   - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-	//   - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-	//   - `claim_lost`: the lock was released, or another caller has taken it since. Stop the work, and acquire the lock
-	//     again without `token`.
+	// - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
+	// - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
+	// - `claim_lost`: the lock was released, or another caller has taken it since. Stop the work, and acquire the lock
+	//   again without `token`.
 	AcquireLock(context.Context, *AcquireLockRequest) (*AcquireLockResponse, error)
 	// Releases a lock of AcquireLock. A renewal that arrives after the release fails with `claim_lost`. The next holder
 	// starts at once, so only the holder may call this, after its work. To free another caller's lock, use RevokeLock.
@@ -511,11 +511,11 @@ type HedgerowServiceClient interface {
 	// Runs a schedule's job once, now, in one of the processes that declare the schedule. Responds when the run has
 	// started. The run is not repeated after a failure or a crash, and does not change the schedule's next time.
 	//
-	//   - `not_found`: there is no such schedule.
-	//   - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
-	//   - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
-	//     schedule.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+	// - `not_found`: there is no such schedule.
+	// - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
+	// - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
+	//   schedule.
+	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
 	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
@@ -572,11 +572,11 @@ type HedgerowServiceClient interface {
 	// Returns the records of a spill store of this node, in the order in which they were appended. Records that are
 	// appended during the call are left out.
 	//
-	//   - `not_found`: the node has no such store. Call the node that created it. An unused store is deleted after its
-	//     expiry.
-	//   - `data_lost`: the records in `ErrorDetail.lost` are gone. Continue from `lost.to`.
-	//   - `out_of_reach`: the node with the records in `ErrorDetail.lost` does not respond. Read later, or continue from
-	//     `lost.to`.
+	// - `not_found`: the node has no such store. Call the node that created it. An unused store is deleted after its
+	//   expiry.
+	// - `data_lost`: the records in `ErrorDetail.lost` are gone. Continue from `lost.to`.
+	// - `out_of_reach`: the node with the records in `ErrorDetail.lost` does not respond. Read later, or continue from
+	//   `lost.to`.
 	SpillRead(context.Context, *SpillReadRequest) (*connect.ServerStreamForClient[SpillReadResponse], error)
 	// Deletes a spill store of this node with all its records, even while the store is in use. Fails with `not_found` if
 	// the node has no such store.
@@ -1746,13 +1746,13 @@ type HedgerowServiceHandler interface {
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
 	// Appends a version to a key. The database has committed the version before the response is sent.
 	//
-	//   - `conflict`: the key's newest version differs from `if_version`. Read the key and decide again. If the error has
-	//     no `current`, the `id` exists with another value or lifetime: use a new `id`.
-	//   - `fenced`: the lock in `fence` has a different token now. Nothing was written. Acquire the lock again.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the version may have been written. Repeat the call with the same `id`,
-	//     which writes the version only once. The first call may still take effect after the second was refused, unless
-	//     that refusal is permanent: `fenced`, or a `conflict` for an `if_version` other than empty and `-`.
-	//   - `expired`: `valid_until` has passed. This call wrote nothing.
+	// - `conflict`: the key's newest version differs from `if_version`. Read the key and decide again. If the error has
+	//   no `current`, the `id` exists with another value or lifetime: use a new `id`.
+	// - `fenced`: the lock in `fence` has a different token now. Nothing was written. Acquire the lock again.
+	// - `timeout`, `outcome_unknown`, `stopped`: the version may have been written. Repeat the call with the same `id`,
+	//   which writes the version only once. The first call may still take effect after the second was refused, unless
+	//   that refusal is permanent: `fenced`, or a `conflict` for an `if_version` other than empty and `-`.
+	// - `expired`: `valid_until` has passed. This call wrote nothing.
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Checks conditions, puts keys and deletes keys, all or nothing. Use it also for one put with `ttl` or `ephemeral`.
 	// The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
@@ -1785,10 +1785,10 @@ type HedgerowServiceHandler interface {
 	// Sends a message to the leader's handler, and returns the handler's reply. Waits while the cluster has no leader.
 	// The handler gets the message at most once.
 	//
-	//   - `no_handler`: the leader has no handler for messages. Configure a handler on all nodes.
-	//   - `handler_failed`: the handler failed. The log of the handler's node has the reason.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the handler may have received the message. Check its effect before you
-	//     send the message again.
+	// - `no_handler`: the leader has no handler for messages. Configure a handler on all nodes.
+	// - `handler_failed`: the handler failed. The log of the handler's node has the reason.
+	// - `timeout`, `outcome_unknown`, `stopped`: the handler may have received the message. Check its effect before you
+	//   send the message again.
 	Send(context.Context, *SendRequest) (*SendResponse, error)
 	// Returns the owner of a key, as the node knows it. Needs nodes with the option `--shards`, else `not_supported`.
 	Owner(context.Context, *OwnerRequest) (*OwnerResponse, error)
@@ -1813,10 +1813,10 @@ type HedgerowServiceHandler interface {
 	Broadcast(context.Context, *BroadcastRequest, *connect.ServerStream[BroadcastResponse]) error
 	// Opens a stream to the leader's stream handler. Messages flow in both directions at the same time.
 	//
-	//   - `not_leader`: another node leads now. Open a new stream.
-	//   - `outcome_unknown`: the connection to the leader broke. The handler may have received your last messages. Open a
-	//     new stream. Send those messages again only if the handler can handle a message twice.
-	//   - `no_handler`, `handler_failed`: as for Send.
+	// - `not_leader`: another node leads now. Open a new stream.
+	// - `outcome_unknown`: the connection to the leader broke. The handler may have received your last messages. Open a
+	//   new stream. Send those messages again only if the handler can handle a message twice.
+	// - `no_handler`, `handler_failed`: as for Send.
 	StreamToLeader(context.Context, *connect.BidiStream[StreamToLeaderRequest, StreamToLeaderResponse]) error
 	// Opens a stream to the stream handlers of all members. Each member gets every message. If the stream of one member
 	// fails, its last response has the failure, and the others continue.
@@ -1893,10 +1893,10 @@ type HedgerowServiceHandler interface {
 	// If the response to an acquisition is lost, retry with the same `acquisition_id`: the node that granted the lock
 	// returns that grant. Otherwise the lock may stay locked until its lease expires.
 	//
-	//   - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
-	//   - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
-	//   - `claim_lost`: the lock was released, or another caller has taken it since. Stop the work, and acquire the lock
-	//     again without `token`.
+	// - `taken`: another caller holds the lock, and `wait` is 0. Try again later.
+	// - `not_acquired`: `wait` has elapsed. Try again with `waited`, or wait longer.
+	// - `claim_lost`: the lock was released, or another caller has taken it since. Stop the work, and acquire the lock
+	//   again without `token`.
 	AcquireLock(context.Context, *AcquireLockRequest) (*AcquireLockResponse, error)
 	// Releases a lock of AcquireLock. A renewal that arrives after the release fails with `claim_lost`. The next holder
 	// starts at once, so only the holder may call this, after its work. To free another caller's lock, use RevokeLock.
@@ -1980,11 +1980,11 @@ type HedgerowServiceHandler interface {
 	// Runs a schedule's job once, now, in one of the processes that declare the schedule. Responds when the run has
 	// started. The run is not repeated after a failure or a crash, and does not change the schedule's next time.
 	//
-	//   - `not_found`: there is no such schedule.
-	//   - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
-	//   - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
-	//     schedule.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+	// - `not_found`: there is no such schedule.
+	// - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
+	// - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
+	//   schedule.
+	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
 	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
@@ -2041,11 +2041,11 @@ type HedgerowServiceHandler interface {
 	// Returns the records of a spill store of this node, in the order in which they were appended. Records that are
 	// appended during the call are left out.
 	//
-	//   - `not_found`: the node has no such store. Call the node that created it. An unused store is deleted after its
-	//     expiry.
-	//   - `data_lost`: the records in `ErrorDetail.lost` are gone. Continue from `lost.to`.
-	//   - `out_of_reach`: the node with the records in `ErrorDetail.lost` does not respond. Read later, or continue from
-	//     `lost.to`.
+	// - `not_found`: the node has no such store. Call the node that created it. An unused store is deleted after its
+	//   expiry.
+	// - `data_lost`: the records in `ErrorDetail.lost` are gone. Continue from `lost.to`.
+	// - `out_of_reach`: the node with the records in `ErrorDetail.lost` does not respond. Read later, or continue from
+	//   `lost.to`.
 	SpillRead(context.Context, *SpillReadRequest, *connect.ServerStream[SpillReadResponse]) error
 	// Deletes a spill store of this node with all its records, even while the store is in use. Fails with `not_found` if
 	// the node has no such store.
@@ -3221,13 +3221,13 @@ type ActorServiceClient interface {
 	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
 	// node stores the change.
 	//
-	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
-	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
-	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
-	//     Call GetActor and decide again.
+	// - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+	// - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
+	// - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	// - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+	//   then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
+	// - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+	//   Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
 	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
 	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
@@ -3314,13 +3314,13 @@ type ActorServiceHandler interface {
 	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
 	// node stores the change.
 	//
-	//   - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
-	//   - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
-	//   - `unavailable`: a handler has kept the key busy, and nothing was changed.
-	//   - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
-	//     then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
-	//   - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
-	//     Call GetActor and decide again.
+	// - `not_found`: the key has no state (reason `no_state`), or no such alarm to retry or cancel (reason `no_alarm`).
+	// - `no_handler`: the owner's service does not declare the alarm to set. Without an owner that is not checked.
+	// - `unavailable`: a handler has kept the key busy, and nothing was changed.
+	// - `conflict` with the reason `alarm_fired`: the alarm has or may have fired while the call waited, and the key has
+	//   then moved or stayed busy. Nothing was changed. Call GetActor and decide again.
+	// - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
+	//   Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
 	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
 	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.

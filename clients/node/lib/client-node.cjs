@@ -923,7 +923,7 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
-// src/portable/json-depth.ts
+// src/portable/values/json-depth.ts
 var MAX_LEVELS = 100;
 var CALL_LEVELS = 2;
 var TOO_DEEP = `is nested too deeply, the limit is ${MAX_LEVELS} levels: use fewer levels`;
@@ -965,7 +965,7 @@ function endOfString(text, start) {
   return at;
 }
 
-// src/portable/faithful-json.ts
+// src/portable/values/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
@@ -1072,7 +1072,7 @@ function pathText(path) {
   return path.join(".").slice(0, MAX_PATH_CHARACTERS);
 }
 
-// src/portable/dropped-fields.ts
+// src/portable/values/dropped-fields.ts
 var MAX_CONVERTED = 100;
 var PROBE = /* @__PURE__ */ Symbol("probe");
 
@@ -1205,7 +1205,7 @@ function isSame(first, second) {
   return (Array.isArray(first) || Object.getPrototypeOf(first) === Object.prototype) && names.length === Object.keys(second).length && names.every((name) => isSame(first[name], second[name]));
 }
 
-// src/portable/field-warnings.ts
+// src/portable/values/field-warnings.ts
 var MAX_FIELDS = 100;
 var NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or let the schema take null";
 
@@ -1263,7 +1263,7 @@ class FieldWarnings {
   }
 }
 
-// src/portable/omitted-fields.ts
+// src/portable/values/omitted-fields.ts
 var MAX_SOURCES = 8;
 var UNDECLARED = "hedgerow.undeclared";
 async function omittedFieldsOf(validate, argument, { fields, replacement }) {
@@ -1303,7 +1303,7 @@ function withFields(value, [name, ...rest], fields) {
   return Array.isArray(value) ? Object.assign([...value], part) : { ...value, ...part };
 }
 
-// src/portable/actor-arguments.ts
+// src/portable/values/actor-arguments.ts
 var INVALID_CALL = "hedgerow.invalid_call";
 var UNKNOWN_METHOD = "hedgerow.unknown_method";
 var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
@@ -1461,8 +1461,22 @@ function fieldText(path) {
   return path.length === 0 ? "" : `, field ${quotePath(path)}`;
 }
 
-// src/portable/actor-dispatch.ts
-var utf8 = new TextDecoder("utf-8", { fatal: true });
+// src/runtime/utf8.ts
+var LENIENT = new TextDecoder;
+var LENIENT_WITH_BOM = new TextDecoder("utf-8", { ignoreBOM: true });
+var STRICT = new TextDecoder("utf-8", { fatal: true });
+var STRICT_WITH_BOM = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+function decodeUtf8(bytes) {
+  return LENIENT.decode(bytes);
+}
+function decodeUtf8WithBom(bytes) {
+  return LENIENT_WITH_BOM.decode(bytes);
+}
+function decodeStrictUtf8(bytes) {
+  return STRICT.decode(bytes);
+}
+
+// src/portable/actors/actor-dispatch.ts
 var NO_ARGUMENTS = [];
 function dispatcherOf(methods) {
   const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
@@ -1528,7 +1542,7 @@ function invalidCallError(problem) {
 }
 function textOrNull(data) {
   try {
-    return utf8.decode(data);
+    return decodeStrictUtf8(data);
   } catch {
     return null;
   }
@@ -1537,7 +1551,7 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
-// src/portable/alarm-policies.ts
+// src/portable/actors/alarm-policies.ts
 var MAX_NAMED_ALARMS = 16;
 var MAX_OPTION = 2 ** 31 - 1;
 var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
@@ -1583,7 +1597,7 @@ function policyOf(what, alarm) {
   return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
 }
 
-// src/portable/nested-kinds.ts
+// src/portable/values/nested-kinds.ts
 class NestedKinds {
   #fields;
   #optional = new Set;
@@ -1629,7 +1643,7 @@ function compare(parent, name, { place, kind: initialKind, parts, element }, pat
   path.pop();
 }
 
-// src/portable/object-marks.ts
+// src/portable/values/object-marks.ts
 var ID = /^_?id$/i;
 var REFERENCE = /(_id|Id|ID)$/;
 var TAGS = ["kind", "type"];
@@ -1648,7 +1662,7 @@ function marksOf(object) {
   return { id: id && JSON.stringify(id), values: values.sort() };
 }
 
-// src/portable/renamed-fields.ts
+// src/portable/values/renamed-fields.ts
 class RenamedFields {
   dropped;
   #declared;
@@ -1710,7 +1724,7 @@ function declaredBy(values) {
   };
 }
 
-// src/portable/list-copies.ts
+// src/portable/values/list-copies.ts
 var MAX_CANDIDATES = 8;
 function* listCopiesOf(before, after, old, kept) {
   const common = commonMarks(before.filter((value) => kept.has(value)));
@@ -1797,7 +1811,7 @@ function closestTo({ value: copy }, candidates) {
   return closest;
 }
 
-// src/portable/replaced-objects.ts
+// src/portable/values/replaced-objects.ts
 function shapeOf(initial) {
   if (!isContainer(initial) || Array.isArray(initial))
     return;
@@ -1920,7 +1934,7 @@ function pathOf({ parent, name }) {
   return parent === null ? [] : [...pathOf(parent), name];
 }
 
-// src/portable/state-version.ts
+// src/portable/actors/state-version.ts
 var VERSION_FIELD = "__hedgerow_version";
 var MAX_STATE_VERSION = 999999999;
 function versionOfFields(state) {
@@ -1934,7 +1948,7 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
   return new HedgerowError("no_handler", `${problem}: ${fix}`);
 }
 
-// src/portable/state-json.ts
+// src/portable/values/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
 var MAX_PROBED_LOSSES = 20;
 var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
@@ -2145,7 +2159,7 @@ function checkSize(state, json, fail) {
   throw fail(`${problem}: shorten its largest field, ${quotePath([largest.name])}`);
 }
 
-// src/portable/checked-key-state.ts
+// src/portable/actors/checked-key-state.ts
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
 var STATE_OPTIONS = [
@@ -2227,7 +2241,7 @@ function checkOptionNames(what, given, names) {
   throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
 }
 
-// src/portable/checked-actor.ts
+// src/portable/actors/checked-actor.ts
 var RESERVED_NAMES = [
   "key",
   "state",
@@ -2284,7 +2298,7 @@ function checkMethods(what, methods) {
   }
 }
 
-// src/portable/checked-prefixes.ts
+// src/portable/actors/checked-prefixes.ts
 function checkedPrefixes(caller, { keyStates = {}, actors = [] }) {
   const what = `${caller}keyStates`;
   if (!isObject(keyStates) || Symbol.iterator in keyStates) {
@@ -2315,23 +2329,23 @@ function checkOverlap(what, prefix, others) {
   }
 }
 
-// src/portable/handler-node.ts
+// src/portable/messages/handler-node.ts
 function addNode(context, node) {
   return Object.defineProperty(context, "node", { value: node });
 }
 
-// src/portable/reply-bytes.ts
-var utf82 = new TextEncoder;
+// src/portable/messages/reply-bytes.ts
+var utf8 = new TextEncoder;
 function replyBytesOf(reply) {
   if (isBytes(reply))
     return new Uint8Array(reply);
   if (reply === undefined || typeof reply === "string")
-    return utf82.encode(reply ?? "");
+    return utf8.encode(reply ?? "");
   const fix = "return a string, a Uint8Array or nothing";
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
 }
 
-// src/portable/step-calls.ts
+// src/portable/actors/step-calls.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
@@ -2422,7 +2436,7 @@ function millisecondsOf(date) {
   return isDate ? date.getTime() : Number.NaN;
 }
 
-// src/portable/run-step.ts
+// src/portable/actors/run-step.ts
 class KeyStateRunner {
   options;
   #byPrefix = new Map;
@@ -2684,7 +2698,7 @@ function attachOptionsOf(address, options = {}) {
 // src/client/cluster/client-keys.ts
 var import_wkt2 = require("@bufbuild/protobuf/wkt");
 
-// src/portable/renews-snapshot.ts
+// src/portable/keys/renews-snapshot.ts
 var RENEWS_SNAPSHOT = /* @__PURE__ */ Symbol("renewsSnapshot");
 
 // src/client/cluster/from-wire.ts
@@ -3036,7 +3050,6 @@ var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
 var TIME_END = 10;
 var SEQUENCE_END = 14;
 var characters = new Uint8Array(26);
-var text = new TextDecoder;
 var lastWallMs = -1;
 function ulid(wallMs, sequence, random5Bits) {
   if (wallMs !== lastWallMs) {
@@ -3047,7 +3060,7 @@ function ulid(wallMs, sequence, random5Bits) {
   for (let i = SEQUENCE_END;i < characters.length; i++) {
     characters[i] = CROCKFORD[random5Bits() & 31];
   }
-  return text.decode(characters);
+  return decodeUtf8(characters);
 }
 function encodeNumber(value, start, end) {
   for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
@@ -3324,7 +3337,7 @@ function copyBytes(what, data) {
 }
 
 // src/api/checks/topics.ts
-var utf83 = new TextEncoder;
+var utf82 = new TextEncoder;
 var LARGE_MESSAGE_FIX = "store it, and publish its key";
 function checkTopic(topic) {
   checkName(topic, "topic");
@@ -3338,7 +3351,7 @@ function checkTopicMessage(topic, data) {
 }
 function checkPublish(topic, data, options) {
   checkArguments("publish", { topic, data }, options, OPTIONS_OF.call);
-  const bytes = typeof data === "string" ? utf83.encode(data) : data;
+  const bytes = typeof data === "string" ? utf82.encode(data) : data;
   checkTopicMessage(topic, bytes);
   return bytes === data ? copyBytes("message", bytes) : bytes;
 }
@@ -3524,7 +3537,7 @@ async function* untilLeft(left, caller, open) {
   }
 }
 
-// src/portable/key-scans.ts
+// src/portable/keys/key-scans.ts
 var ALL_VERSIONS = -1;
 function scan(cluster, prefix, options) {
   checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
@@ -3719,8 +3732,11 @@ function sleep(clock, ms, signal) {
     });
   });
 }
+function sleepWithBackoff({ clock, random }, attempt, { first, longest }, signal) {
+  return sleep(clock, backoffMs(random, attempt, first, longest), signal);
+}
 
-// src/portable/actor-watch.ts
+// src/portable/actors/actor-watch.ts
 var RESTART_PAUSE_MS = 1000;
 var LOST_POSITION = ["expired", "invalid_argument"];
 var OUTAGE = ["unavailable", "timeout", "outcome_unknown", "overloaded"];
@@ -3764,8 +3780,7 @@ async function* storedStates({ cluster, clock, key }, signal) {
   }
 }
 
-// src/portable/message-data.ts
-var utf84 = new TextDecoder("utf-8", { ignoreBOM: true });
+// src/portable/messages/message-data.ts
 function textOf(data) {
   checkArguments("textOf", { data });
   return decode(data);
@@ -3780,10 +3795,10 @@ function jsonOf(data) {
   }
 }
 function decode(data) {
-  return typeof data === "string" ? data : utf84.decode(data);
+  return typeof data === "string" ? data : decodeUtf8WithBom(data);
 }
 
-// src/portable/actor-handle.ts
+// src/portable/actors/actor-handle.ts
 var callerWarnings = new WeakMap;
 function actorHandle(cluster, { clock, logger }, declaration, id) {
   const actor = checkedActor("actor", declaration);
@@ -3878,7 +3893,7 @@ function decodeReply(reply, fail) {
   return result;
 }
 
-// src/portable/actor-list.ts
+// src/portable/actors/actor-list.ts
 var MAX_NAMED_KEYS = 20;
 function listActors(cluster, logger, declaration, options) {
   const actor = checkedActor("listActors", declaration);
@@ -4014,7 +4029,7 @@ class KeyedMutex {
   }
 }
 
-// src/portable/update-pacer.ts
+// src/portable/keys/update-pacer.ts
 var REST_RATIO = { alone: 0.1, contended: 3 };
 var PAUSE_MS = { min: 100, max: 200 };
 var CONTENDED_MS = 2000;
@@ -4054,7 +4069,7 @@ class UpdatePacer {
   }
 }
 
-// src/portable/key-updater.ts
+// src/portable/keys/key-updater.ts
 var BACKOFF_MS = { first: 4, longest: 100 };
 var RESERVED_SHARE = 0.1;
 var MAX_PAUSE_SHARE = 0.1;
@@ -4183,7 +4198,7 @@ function contentionError(key, conflicts, cause) {
   return new HedgerowError("conflict", message, { cause, key, current: cause.current });
 }
 
-// src/portable/with-claim.ts
+// src/portable/claims/with-claim.ts
 async function withClaim(acquisition, work) {
   const held = await acquisition;
   try {
@@ -4324,7 +4339,7 @@ function closeAtSignals(client, closed) {
   onAbort(closed, () => signaledClients?.delete(client));
 }
 
-// src/portable/erased-actor.ts
+// src/portable/actors/erased-actor.ts
 function erasedActorOf(response) {
   const { hadState = false, alarms = 0, ids = 0, queuedCalls = 0 } = response;
   const found = response.found === true || hadState || alarms + ids + queuedCalls > 0;
@@ -4679,7 +4694,7 @@ function wasNeverForwarded(headers, body) {
     return false;
   if (body.length === 0)
     return headers.get("server") === "Caddy";
-  const text = new TextDecoder().decode(body.subarray(0, 1000));
+  const text = decodeUtf8(body.subarray(0, 1000));
   return NEVER_FORWARDED.some((page) => page.test(text));
 }
 function retryAfterMs(status, headers) {
@@ -5262,7 +5277,7 @@ function textOf2(thrown) {
   }
 }
 
-// src/portable/ephemeral-lock.ts
+// src/portable/claims/ephemeral-lock.ts
 var RETRY_MS = { first: 200, longest: 5000 };
 
 class EphemeralLock {
@@ -5326,7 +5341,7 @@ class EphemeralLock {
   }
 }
 
-// src/portable/held-task.ts
+// src/portable/claims/held-task.ts
 var PAUSE_MS2 = { first: 1000, longest: 60000 };
 var KEEPS_FAILING_FROM = 5;
 var STABLE_MS = 60000;
@@ -5420,7 +5435,7 @@ function untilEnded(clock, tasks, limitMs) {
   });
 }
 
-// src/portable/locked-tasks.ts
+// src/portable/claims/locked-tasks.ts
 var STOP_MS = 1000;
 var PAUSE_MS3 = { first: 1000, longest: 1e4 };
 var YIELD_EVERY_MS = 300000;
@@ -5492,7 +5507,7 @@ class LockedTasks {
   }
 }
 
-// src/portable/program-waits.ts
+// src/portable/work/program-waits.ts
 var END_WAITS_MS = 3000;
 
 class ProgramWaits {
@@ -5588,7 +5603,7 @@ class ProgramWaits {
   }
 }
 
-// src/portable/stack-tag.ts
+// src/portable/work/stack-tag.ts
 var { hedgerowTag0, hedgerowTag1, hedgerowTagEnd } = {
   async hedgerowTag0(work, keep) {
     return keep(await work);
@@ -5638,15 +5653,18 @@ class StackTag {
   }
 }
 function awaitingTags() {
+  const frames = asyncStackTrace().match(FRAME_IN_TRACE) ?? [];
+  return frames.join("").split("End").slice(0, -1);
+}
+function asyncStackTrace() {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = MAX_FRAMES;
   const { stack } = new Error("trace");
   Error.stackTraceLimit = stackTraceLimit;
-  const frames = String(stack).match(FRAME_IN_TRACE) ?? [];
-  return frames.join("").split("End").slice(0, -1);
+  return String(stack);
 }
 
-// src/portable/program-work.ts
+// src/portable/work/program-work.ts
 class ProgramWork {
   #tag = new StackTag;
   #jobTags = new WeakMap;
@@ -5860,6 +5878,9 @@ function mayRepeat(error, idempotency) {
       return isOutcomeUnknownToClient(error) && idempotency !== "at most once";
   }
 }
+function needsOwnCalls(error) {
+  return !mayRepeat(error, "read");
+}
 function isUnreadable({ cause }) {
   if (!(cause instanceof import_connect5.ConnectError) || cause.isWireError)
     return false;
@@ -5900,9 +5921,9 @@ function claimRenewals(calls) {
         const response = await calls.callInBatch(onlyAt, { method, request, timeoutMs });
         return response === null ? "alone" : outcomesOf(response, claims.length);
       } catch (error) {
-        if (mayRepeat(HedgerowError.from(error), "read"))
-          throw error;
-        return "alone";
+        if (needsOwnCalls(HedgerowError.from(error)))
+          return "alone";
+        throw error;
       }
     }
   };
@@ -5920,7 +5941,7 @@ function outcomesOf(response, count) {
   return outcomes.includes(0) ? "alone" : outcomes;
 }
 
-// src/portable/end-work.ts
+// src/portable/work/end-work.ts
 var WORK_STOP_MS = 5000;
 async function endWork({ clock, logger, waits }, claims, why) {
   const { promise: late, resolve } = promiseWithResolvers();
@@ -5939,7 +5960,7 @@ async function endWork({ clock, logger, waits }, claims, why) {
   logger.warn(`${problem}: ${fix}`, { claim: outlasting[0]?.what, claims: outlasting.length });
 }
 
-// src/portable/block-meter.ts
+// src/portable/claims/block-meter.ts
 var TOLERANCE_MS = 50;
 var MIN_CAUSE_MS = 200;
 var MAX_BLOCKS = 64;
@@ -6063,7 +6084,7 @@ function durationOf(ms) {
   return import_wkt5.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
 }
 
-// src/portable/held-claim.ts
+// src/portable/claims/held-claim.ts
 class HeldClaim {
   what;
   onRelease;
@@ -6739,7 +6760,7 @@ function checkAcknowledgement(reply) {
   throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
 }
 
-// src/portable/call-id.ts
+// src/portable/actors/call-id.ts
 var MAX_CALL_ID_BYTES = 256;
 var DEFAULT_TTL_MS = 86400000;
 var RETRY_SHARE = 0.9;
@@ -6781,7 +6802,7 @@ class UncachedIterator {
   }
 }
 
-// src/portable/watch-starts.ts
+// src/portable/keys/watch-starts.ts
 var SNAPSHOT_HOLD_MS = 2000;
 
 class WatchStarts {
@@ -9108,16 +9129,13 @@ async function onlyOne(messages) {
 }
 
 // src/client/lease/claim-kind.ts
-var MAX_UNSHARED_CLAIMS = 16;
-
 class ClaimKind {
   count = 0;
   refusedUntil = -Infinity;
   sharedGroups = new Set;
   duplicates = new Set;
   shares({ grant, needsOwnCall }, now) {
-    const hasMany = this.count > MAX_UNSHARED_CLAIMS;
-    return hasMany && grant.shared !== undefined && !needsOwnCall && now >= this.refusedUntil;
+    return grant.shared !== undefined && !needsOwnCall && now >= this.refusedUntil;
   }
 }
 
@@ -9343,7 +9361,7 @@ function checkDuration(option, ms, minMs) {
   throw usageError(`schedule: ${option} is ${ms}: give ${minMs} ms to 24 days`);
 }
 
-// src/portable/call-job.ts
+// src/portable/jobs/call-job.ts
 async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stopping, closing, waits, work }, { run, held }) {
   const controller = new AbortController;
   const { signal } = controller;
@@ -9423,7 +9441,7 @@ function failedResult(thrown) {
   return { outcome: "failed", ...thrownFields(thrown) };
 }
 
-// src/portable/schedule-declaration.ts
+// src/portable/jobs/schedule-declaration.ts
 class ScheduleDeclaration {
   end;
   #verdict = promiseWithResolvers();
@@ -9669,7 +9687,6 @@ function truncate(text, maxLength) {
 // src/client/schedules/limits.ts
 var POLL_TIMEOUT_MS = 25000;
 var RETRY_MS3 = 1000;
-var MAX_ALONE = 16;
 var MAX_SHARED = 250;
 var COLLECT_MS = 100;
 
@@ -9730,11 +9747,14 @@ class ScheduleLoop {
     const { shared, signal } = this.options;
     if (this.#state === "new")
       return await this.#ask();
-    if (this.#state === "undeclared" || !shared?.sharesWaits)
+    if (this.#state === "undeclared" || shared === undefined)
       return await this.#acquire({}, POLL_TIMEOUT_MS);
-    if (this.#state === "idle")
-      await shared.waits.untilDue(this.#schedule, signal);
-    return await this.#ask();
+    const isIdle = this.#state === "idle";
+    const isRefused = isIdle && await shared.waits.untilDue(this.#schedule, signal) === "refused";
+    const started = await this.#ask();
+    if (started !== null || !isRefused || signal.aborted)
+      return started;
+    return await this.#acquire({}, POLL_TIMEOUT_MS);
   }
   #ask() {
     const { shared, signal } = this.options;
@@ -9842,7 +9862,7 @@ function lossText(reason) {
   return `lost: ${facts?.why ?? message}`;
 }
 
-// src/portable/renewal-meter.ts
+// src/portable/claims/renewal-meter.ts
 var SLOW_RENEWAL_MS = 500;
 var SLOW_FOR_MS = 2000;
 
@@ -9869,61 +9889,24 @@ class RenewalMeter {
 
 // src/client/schedules/run-renewals.ts
 var import_wkt11 = require("@bufbuild/protobuf/wkt");
-function runRenewals(runService, meter) {
+function runRenewals(calls, meter) {
   return {
     maxClaims: MAX_SHARED,
     async send(runs, call) {
-      if (runService.isRefused)
-        return "alone";
-      const response = await meter.measure(runService.call(RunService.method.renewRuns, { runs }, call));
-      if (response === null)
-        return "alone";
-      return response.renewals.map(({ lease, lost, error }) => lease ? import_wkt11.durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error));
+      try {
+        const response = calls.unary(RunService.method.renewRuns, { runs }, call);
+        return (await meter.measure(response)).renewals.map(({ lease, lost, error }) => lease ? import_wkt11.durationMs(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error));
+      } catch (error) {
+        if (needsOwnCalls(HedgerowError.from(error)))
+          return "alone";
+        throw error;
+      }
     }
   };
 }
 
-// src/client/schedules/run-service-calls.ts
-var REFUSED_FOR_MS = 60000;
-var REFUSED = "the requests that schedules share are refused, so each schedule makes its own";
-
-class RunServiceCalls {
-  options;
-  #refusedUntil = -Infinity;
-  #hasWarned = false;
-  constructor(options) {
-    this.options = options;
-  }
-  get isRefused() {
-    return this.options.clock.now() < this.#refusedUntil;
-  }
-  async call(method, request, options) {
-    try {
-      const response = await this.options.calls.unary(method, request, options);
-      this.#hasWarned = false;
-      return response;
-    } catch (thrown) {
-      const error = HedgerowError.from(thrown);
-      if (!isRefusal2(error))
-        throw error;
-      if (error.key === undefined)
-        this.#refuse(error);
-      return null;
-    }
-  }
-  #refuse(error) {
-    this.#refusedUntil = this.options.clock.now() + REFUSED_FOR_MS;
-    if (!this.#hasWarned)
-      this.options.logger.warn(REFUSED, errorFields(error));
-    this.#hasWarned = true;
-  }
-}
-function isRefusal2(error) {
-  const codes = ["not_supported", "not_found", "forbidden", "too_large", "invalid_argument"];
-  return codes.includes(error.code) && !lacksRoute(error);
-}
-
 // src/client/schedules/shared-waits.ts
+var REFUSED = "the requests that schedules share are refused, so each schedule makes its own";
 var REPLACED = new HedgerowError("canceled", "another request has the schedules");
 
 class SharedWaits {
@@ -9931,6 +9914,7 @@ class SharedWaits {
   #unsent = new Set;
   #notFull = null;
   #sending = null;
+  #hasWarned = false;
   constructor(options) {
     this.options = options;
   }
@@ -9941,12 +9925,12 @@ class SharedWaits {
         this.#remove(waiter);
         reject(signal.reason);
       });
-      const onDue = () => {
+      const wake = (end) => {
         unfollow();
         this.#unsent.delete(waiter);
-        resolve();
+        resolve(end);
       };
-      const waiter = { schedule, onDue, request: null };
+      const waiter = { schedule, wake, request: null };
       this.#unsent.add(waiter);
       this.#sendWithin(COLLECT_MS);
     });
@@ -9975,7 +9959,7 @@ class SharedWaits {
       this.#send(unsent.slice(from, from + MAX_SHARED));
   }
   async #send(waiters) {
-    const { runService, onRetry } = this.options;
+    const { calls, logger, onRetry } = this.options;
     const request = { waiters, end: new AbortController };
     for (const waiter of waiters)
       waiter.request = request;
@@ -9983,16 +9967,24 @@ class SharedWaits {
       this.#notFull = request;
     const { signal } = request.end;
     const schedules = waiters.map(({ schedule }) => schedule);
-    const outcome = await runService.call(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS }).catch(HedgerowError.from);
+    const outcome = await calls.unary(RunService.method.awaitRuns, { schedules }, { signal, timeoutMs: POLL_TIMEOUT_MS }).catch(HedgerowError.from);
     if (signal.aborted)
       return;
     this.#end(request);
-    if (outcome instanceof HedgerowError) {
+    if (!(outcome instanceof HedgerowError)) {
+      this.#hasWarned = false;
+      for (const position of outcome.due)
+        waiters[position]?.wake("due");
+    } else if (needsOwnCalls(outcome)) {
+      if (!this.#hasWarned)
+        logger.warn(REFUSED, errorFields(outcome));
+      this.#hasWarned = true;
+      for (const waiter of waiters)
+        waiter.wake("refused");
+    } else {
       onRetry(outcome);
       return this.#sendWithin(RETRY_MS3);
     }
-    for (const position of outcome?.due ?? waiters.keys())
-      waiters[position]?.onDue();
     this.#sendWithin(0);
   }
   #end(request) {
@@ -10015,25 +10007,19 @@ class SharedRuns {
   waits;
   renewals;
   #meter;
-  #runService;
   #starts;
   #finishes;
   #nextSlowStartAt = -Infinity;
   constructor(options) {
     this.options = options;
-    const { clock, onRetry } = options;
-    const runService = new RunServiceCalls(options);
-    this.#runService = runService;
-    this.waits = new SharedWaits({ clock, runService, onRetry });
+    const { clock, calls } = options;
+    this.waits = new SharedWaits(options);
     this.#meter = new RenewalMeter(clock);
-    this.renewals = runRenewals(runService, this.#meter);
+    this.renewals = runRenewals(calls, this.#meter);
     const { signal: never } = new AbortController;
     const bounds = { ...CALL_BOUNDS, running: MAX_RUN_CALLS, waiting: Infinity };
     this.#starts = new CallLimiter(clock, never, bounds);
     this.#finishes = new CallLimiter(clock, never, bounds);
-  }
-  get sharesWaits() {
-    return this.options.scheduleCount() > MAX_ALONE && !this.#runService.isRefused;
   }
   async start(signal, acquire) {
     let __stack = [];
@@ -10082,7 +10068,6 @@ class ClientSchedules {
     this.options = options;
     this.#shared = new SharedRuns({
       ...options,
-      scheduleCount: () => this.#loops.size,
       onRetry: (error) => options.warner.warn("schedule", CANNOT_RUN, errorFields(withFix(error)))
     });
   }
@@ -10803,7 +10788,7 @@ function writerOf({ writer }) {
 
 // src/client/items/item-bytes.ts
 var SHORT_TEXT = 16 * 1024;
-var utf85 = new TextEncoder;
+var utf83 = new TextEncoder;
 var scratch = null;
 function itemBytesOf(what, item, maxBytes) {
   const bytes = typeof item === "string" ? encode(item) : item;
@@ -10815,9 +10800,9 @@ function itemBytesOf(what, item, maxBytes) {
 }
 function encode(text) {
   if (text.length > SHORT_TEXT)
-    return utf85.encode(text);
+    return utf83.encode(text);
   scratch ??= new Uint8Array(3 * SHORT_TEXT);
-  return scratch.subarray(0, utf85.encodeInto(text, scratch).written);
+  return scratch.subarray(0, utf83.encodeInto(text, scratch).written);
 }
 
 // src/client/spill/remote-spill-writer.ts
@@ -11013,7 +10998,7 @@ function isReadable(input) {
   return ["on", "destroy", "pipe"].every((name) => typeof Reflect.get(input, name) === "function");
 }
 
-// src/portable/late-message.ts
+// src/portable/messages/late-message.ts
 function warnOfLateMessage(warner, what) {
   const problem = "a message was dropped, since its source yielded it after the stream had ended";
   const fix = "if streams share a source, such as a queue, give each a list of its own";
@@ -11600,7 +11585,7 @@ class CallbackQueue {
   }
 }
 
-// src/portable/mirror-callbacks.ts
+// src/portable/keys/mirror-callbacks.ts
 class MirrorCallbacks {
   options;
   logError;
@@ -11676,7 +11661,7 @@ function callbackError(name, cause) {
   });
 }
 
-// src/portable/mirror.ts
+// src/portable/keys/mirror.ts
 var MAX_LAG_MS = 5000;
 var SYNC_TIMEOUT_MS = 30000;
 var PAUSE_MS5 = { first: 100, longest: 5000 };
@@ -11802,10 +11787,9 @@ class WatchMirror {
     }
   }
   async #backOff(earlierFailures) {
-    const { clock, random } = this.source.runtime;
-    const pauseMs = backoffMs(random, earlierFailures, PAUSE_MS5.first, PAUSE_MS5.longest);
-    const ended = anySignal(this.#closed.signal, this.source.shutdown);
-    await sleep(clock, pauseMs, ended.signal).catch(() => {});
+    const { runtime, shutdown } = this.source;
+    const ended = anySignal(this.#closed.signal, shutdown);
+    await sleepWithBackoff(runtime, earlierFailures, PAUSE_MS5, ended.signal).catch(() => {});
     ended.leave();
     return !ended.signal.aborted;
   }
@@ -12828,7 +12812,7 @@ function transferCallsOf(options) {
 
 // src/client/cluster/client-messages.ts
 var import_wkt16 = require("@bufbuild/protobuf/wkt");
-var utf86 = new TextEncoder;
+var utf84 = new TextEncoder;
 
 class ClientMessages {
   options;
@@ -12871,7 +12855,7 @@ class ClientMessages {
   }
 }
 function bytesOf3(data) {
-  return typeof data === "string" ? utf86.encode(data) : data;
+  return typeof data === "string" ? utf84.encode(data) : data;
 }
 
 // src/client/cluster/client-schedule-admin.ts
@@ -13645,7 +13629,7 @@ class Histogram {
   }
 }
 
-// src/portable/member-observers.ts
+// src/portable/members/member-observers.ts
 class MemberObservers {
   clock;
   onError;
@@ -13722,7 +13706,7 @@ class MemberObservers {
   }
 }
 
-// src/portable/needs-sidecar.ts
+// src/portable/actors/needs-sidecar.ts
 function noFenceError() {
   const problem = "owned: a worker owns no key, so its step has no fence";
   const fix = "keep the value in the actor's state, or take a lock and fence the write with that";
@@ -13734,7 +13718,7 @@ function needsSidecarError(what) {
   return new HedgerowError("not_supported", `${problem}: ${fix}`);
 }
 
-// src/portable/owned-observers.ts
+// src/portable/members/owned-observers.ts
 class OwnedObservers {
   logger;
   shardOf;
@@ -13784,9 +13768,8 @@ class OwnedObservers {
 // src/client/attach/retry-pause.ts
 var PAUSE_MS6 = { first: 50, longest: 1000 };
 var REFUSAL_PAUSE_MS = { first: 1000, longest: 1e4 };
-function retryPause(runtime, failures, signal, { first, longest } = PAUSE_MS6) {
-  const ms = backoffMs(runtime.random, failures, first, longest);
-  return sleep(runtime.clock, ms, signal).catch(() => {});
+function retryPause(runtime, failures, signal, pauseMs = PAUSE_MS6) {
+  return sleepWithBackoff(runtime, failures, pauseMs, signal).catch(() => {});
 }
 
 // src/client/attach/worker-retries.ts
@@ -14656,7 +14639,7 @@ function inProgramTrace({ traceparent, tracestate }, run) {
   return context.with(parent, run);
 }
 
-// src/portable/handler-pacer.ts
+// src/portable/messages/handler-pacer.ts
 var SLICE_MS = 10;
 var PAUSE2 = { share: 0.1, maxMs: 50 };
 var ALARM_WAIT = { share: 0.1, minMs: 50 };
@@ -14924,7 +14907,7 @@ function failureResult(thrown) {
   return { result: { case: "failure", value } };
 }
 
-// src/portable/abandoned-handlers.ts
+// src/portable/messages/abandoned-handlers.ts
 var STUCK_AFTER_MS = 5000;
 var MAX_NAMED = 32;
 var STUCK = `a handler still runs ${STUCK_AFTER_MS} ms after its signal aborted: end it when the signal aborts`;
@@ -16304,7 +16287,7 @@ function reasonOf2(thrown) {
     return thrown;
   return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
 }
-// src/portable/actor.ts
+// src/portable/actors/actor.ts
 function actor(declaration) {
   checkedActor("actor", declaration);
   return declaration;
@@ -16317,7 +16300,7 @@ function method2(...given) {
     throw usageError(`method: the last argument is ${kindOf(run)}: give a function`);
   return Object.assign(run.bind(undefined), { parameters, result });
 }
-// src/portable/queue-function-name.ts
+// src/portable/actors/queue-function-name.ts
 var PLAIN_PREFIX = /^(?:[a-z0-9]+[_/])*[a-z0-9]+\/$/;
 var MAX_NAME = 63;
 var FNV = { offset: 0xcbf29ce484222325n, prime: 0x100000001b3n };
@@ -16332,7 +16315,7 @@ function queueFunctionName(prefix) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * FNV.prime);
   return `queue__${hash.toString(16).padStart(16, "0")}`;
 }
-// src/portable/queued-call.ts
+// src/portable/actors/queued-call.ts
 function queuedCall(declaration, id) {
   const key = actorKey("queuedCall", checkedActor("queuedCall", declaration), id);
   const methods = declaration.methods;
@@ -16348,7 +16331,7 @@ function queuedCall(declaration, id) {
   }
   return calls;
 }
-// src/portable/key-state.ts
+// src/portable/actors/key-state.ts
 function keyState(handlers) {
   return handlers;
 }

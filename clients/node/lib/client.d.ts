@@ -1694,7 +1694,7 @@ interface ErasedActor {
     readonly alarms: number;
     /** Number of erased results of calls with an id. */
     readonly ids: number;
-    /** Number of deleted queued calls. Absent if there were none, and before 0.11.0. */
+    /** Number of deleted queued calls. Absent if there were none. */
     readonly queuedCalls?: number;
 }
 

@@ -395,6 +395,15 @@ var realTime = {
   }
 };
 
+// src/runtime/utf8.ts
+var LENIENT = new TextDecoder;
+var LENIENT_WITH_BOM = new TextDecoder("utf-8", { ignoreBOM: true });
+var STRICT = new TextDecoder("utf-8", { fatal: true });
+var STRICT_WITH_BOM = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+function decodeUtf8(bytes) {
+  return LENIENT.decode(bytes);
+}
+
 // src/runtime/runtime.ts
 function backoffMs(random, attempt, baseMs, maxMs) {
   const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
@@ -404,7 +413,6 @@ var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
 var TIME_END = 10;
 var SEQUENCE_END = 14;
 var characters = new Uint8Array(26);
-var text = new TextDecoder;
 var lastWallMs = -1;
 function ulid(wallMs, sequence, random5Bits) {
   if (wallMs !== lastWallMs) {
@@ -415,7 +423,7 @@ function ulid(wallMs, sequence, random5Bits) {
   for (let i = SEQUENCE_END;i < characters.length; i++) {
     characters[i] = CROCKFORD[random5Bits() & 31];
   }
-  return text.decode(characters);
+  return decodeUtf8(characters);
 }
 function encodeNumber(value, start, end) {
   for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
@@ -970,7 +978,7 @@ class LocalNamespaces {
     const isRequest = data.requestId !== undefined;
     const adapter = this.#named(nsp).at(-1);
     if (adapter === undefined) {
-      if (data.asksAll)
+      if (isRequest)
         respond(MESSAGE_TYPE.noNamespace, {});
       return;
     }
@@ -1536,10 +1544,6 @@ class ClusteredServer {
     const { requestId = "" } = data;
     this.namespaces.handle(message, (type, fields) => {
       this.#respond(sender, { nsp, type, data: { requestId, ...fields } });
-      if (data.asksAll)
-        return;
-      for (const notice of this.#noticesFor(nsp))
-        this.#topics.sendToAll("control", notice);
     });
   }
   #respond(server, response) {

@@ -494,7 +494,7 @@ var stderrLogger = {
   error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
 };
 
-// src/portable/json-depth.ts
+// src/portable/values/json-depth.ts
 var MAX_LEVELS = 100;
 var CALL_LEVELS = 2;
 var TOO_DEEP = `is nested too deeply, the limit is ${MAX_LEVELS} levels: use fewer levels`;
@@ -536,7 +536,7 @@ function endOfString(text, start) {
   return at;
 }
 
-// src/portable/faithful-json.ts
+// src/portable/values/faithful-json.ts
 var MAX_PATH_CHARACTERS = 100;
 var MANY_DIGITS = /\d{16}/;
 var STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
@@ -643,7 +643,7 @@ function pathText(path) {
   return path.join(".").slice(0, MAX_PATH_CHARACTERS);
 }
 
-// src/portable/dropped-fields.ts
+// src/portable/values/dropped-fields.ts
 var MAX_CONVERTED = 100;
 var PROBE = /* @__PURE__ */ Symbol("probe");
 
@@ -776,7 +776,7 @@ function isSame(first, second) {
   return (Array.isArray(first) || Object.getPrototypeOf(first) === Object.prototype) && names.length === Object.keys(second).length && names.every((name) => isSame(first[name], second[name]));
 }
 
-// src/portable/field-warnings.ts
+// src/portable/values/field-warnings.ts
 var MAX_FIELDS = 100;
 var NIL_FIX = "send an empty value in place of Go's nil slice, map or pointer, or let the schema take null";
 
@@ -834,7 +834,7 @@ class FieldWarnings {
   }
 }
 
-// src/portable/omitted-fields.ts
+// src/portable/values/omitted-fields.ts
 var MAX_SOURCES = 8;
 var UNDECLARED = "hedgerow.undeclared";
 async function omittedFieldsOf(validate, argument, { fields, replacement }) {
@@ -874,7 +874,7 @@ function withFields2(value, [name, ...rest], fields) {
   return Array.isArray(value) ? Object.assign([...value], part) : { ...value, ...part };
 }
 
-// src/portable/actor-arguments.ts
+// src/portable/values/actor-arguments.ts
 var INVALID_CALL = "hedgerow.invalid_call";
 var UNKNOWN_METHOD = "hedgerow.unknown_method";
 var TYPES = "String, Number, Integer, Boolean or a Standard Schema, such as z.array(z.string())";
@@ -1060,8 +1060,26 @@ var CHECKED_PROPERTIES = {
 // src/runtime/iteration.ts
 var LEFT = new HedgerowError("canceled", "the caller has left the loop");
 
-// src/portable/actor-dispatch.ts
-var utf8 = new TextDecoder("utf-8", { fatal: true });
+// src/runtime/utf8.ts
+var LENIENT = new TextDecoder;
+var LENIENT_WITH_BOM = new TextDecoder("utf-8", { ignoreBOM: true });
+var STRICT = new TextDecoder("utf-8", { fatal: true });
+var STRICT_WITH_BOM = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+function decodeUtf8WithBom(bytes) {
+  return LENIENT_WITH_BOM.decode(bytes);
+}
+function decodeStrictUtf8(bytes) {
+  return STRICT.decode(bytes);
+}
+function decodeStrictUtf8WithBom(bytes) {
+  return STRICT_WITH_BOM.decode(bytes);
+}
+
+// src/runtime/runtime.ts
+var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var characters = new Uint8Array(26);
+
+// src/portable/actors/actor-dispatch.ts
 var NO_ARGUMENTS = [];
 function dispatcherOf(methods) {
   const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
@@ -1127,7 +1145,7 @@ function invalidCallError(problem) {
 }
 function textOrNull(data) {
   try {
-    return utf8.decode(data);
+    return decodeStrictUtf8(data);
   } catch {
     return null;
   }
@@ -1136,7 +1154,7 @@ function textOrNull(data) {
 // src/api/step-runner.ts
 var DEFAULT_ALARM_TIMEOUT_MS = 30000;
 
-// src/portable/alarm-policies.ts
+// src/portable/actors/alarm-policies.ts
 var MAX_NAMED_ALARMS = 16;
 var MAX_OPTION = 2 ** 31 - 1;
 var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
@@ -1182,7 +1200,7 @@ function policyOf(what, alarm) {
   return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
 }
 
-// src/portable/nested-kinds.ts
+// src/portable/values/nested-kinds.ts
 class NestedKinds {
   #fields;
   #optional = new Set;
@@ -1228,7 +1246,7 @@ function compare(parent, name, { place, kind: initialKind, parts, element }, pat
   path.pop();
 }
 
-// src/portable/object-marks.ts
+// src/portable/values/object-marks.ts
 var ID = /^_?id$/i;
 var REFERENCE = /(_id|Id|ID)$/;
 var TAGS = ["kind", "type"];
@@ -1247,7 +1265,7 @@ function marksOf(object) {
   return { id: id && JSON.stringify(id), values: values.sort() };
 }
 
-// src/portable/renamed-fields.ts
+// src/portable/values/renamed-fields.ts
 class RenamedFields {
   dropped;
   #declared;
@@ -1309,7 +1327,7 @@ function declaredBy(values) {
   };
 }
 
-// src/portable/list-copies.ts
+// src/portable/values/list-copies.ts
 var MAX_CANDIDATES = 8;
 function* listCopiesOf(before, after, old, kept) {
   const common = commonMarks(before.filter((value) => kept.has(value)));
@@ -1396,7 +1414,7 @@ function closestTo({ value: copy }, candidates) {
   return closest;
 }
 
-// src/portable/replaced-objects.ts
+// src/portable/values/replaced-objects.ts
 function shapeOf(initial) {
   if (!isContainer(initial) || Array.isArray(initial))
     return;
@@ -1519,7 +1537,7 @@ function pathOf({ parent, name }) {
   return parent === null ? [] : [...pathOf(parent), name];
 }
 
-// src/portable/state-version.ts
+// src/portable/actors/state-version.ts
 var VERSION_FIELD = "__hedgerow_version";
 var MAX_STATE_VERSION = 999999999;
 function versionOfFields(state) {
@@ -1533,7 +1551,7 @@ function newerStateError(key, stored, known, reader = "its owner's handler") {
   return new HedgerowError("no_handler", `${problem}: ${fix}`);
 }
 
-// src/portable/state-json.ts
+// src/portable/values/state-json.ts
 var MAX_STATE_BYTES = 64 * 1024;
 var MAX_PROBED_LOSSES = 20;
 var REPAIR_FIX = "put a valid state, which keeps the key's alarms";
@@ -1744,7 +1762,7 @@ function checkSize(state, json, fail) {
   throw fail(`${problem}: shorten its largest field, ${quotePath([largest.name])}`);
 }
 
-// src/portable/checked-key-state.ts
+// src/portable/actors/checked-key-state.ts
 var MAX_ALARM_TIMEOUT_MS = 2 ** 31 - 1;
 var MAX_CONCURRENT_ALARMS = 192;
 var STATE_OPTIONS = [
@@ -1826,7 +1844,7 @@ function checkOptionNames(what, given, names) {
   throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
 }
 
-// src/portable/checked-actor.ts
+// src/portable/actors/checked-actor.ts
 var RESERVED_NAMES = [
   "key",
   "state",
@@ -1883,17 +1901,16 @@ function checkMethods(what, methods) {
   }
 }
 
-// src/portable/message-data.ts
-var utf82 = new TextDecoder("utf-8", { ignoreBOM: true });
+// src/portable/messages/message-data.ts
 function textOf(data) {
   checkArguments("textOf", { data });
   return decode(data);
 }
 function decode(data) {
-  return typeof data === "string" ? data : utf82.decode(data);
+  return typeof data === "string" ? data : decodeUtf8WithBom(data);
 }
 
-// src/portable/actor-handle.ts
+// src/portable/actors/actor-handle.ts
 var callerWarnings = new WeakMap;
 function warningsOf(logger, { prefix }) {
   const byPrefix = callerWarnings.get(logger) ?? new Map;
@@ -1956,7 +1973,7 @@ function decodeReply(reply, fail) {
   return result;
 }
 
-// src/portable/call-id.ts
+// src/portable/actors/call-id.ts
 var MAX_CALL_ID_BYTES = 256;
 var DEFAULT_TTL_MS = 86400000;
 function callIdOf({ id, idTtl } = {}) {
@@ -1975,23 +1992,23 @@ function isRecordedRejection({ rejection }) {
 // src/testing/memory-key.ts
 var import_node2 = require("#client");
 
-// src/portable/handler-node.ts
+// src/portable/messages/handler-node.ts
 function addNode(context, node) {
   return Object.defineProperty(context, "node", { value: node });
 }
 
-// src/portable/reply-bytes.ts
-var utf83 = new TextEncoder;
+// src/portable/messages/reply-bytes.ts
+var utf8 = new TextEncoder;
 function replyBytesOf(reply) {
   if (isBytes(reply))
     return new Uint8Array(reply);
   if (reply === undefined || typeof reply === "string")
-    return utf83.encode(reply ?? "");
+    return utf8.encode(reply ?? "");
   const fix = "return a string, a Uint8Array or nothing";
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
 }
 
-// src/portable/step-calls.ts
+// src/portable/actors/step-calls.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
@@ -2082,7 +2099,7 @@ function millisecondsOf(date) {
   return isDate ? date.getTime() : Number.NaN;
 }
 
-// src/portable/run-step.ts
+// src/portable/actors/run-step.ts
 class KeyStateRunner {
   options;
   #byPrefix = new Map;
@@ -2220,12 +2237,12 @@ var ALARM_ROOTS = [ALARM_ROWS, NAMED_ALARM_ROWS];
 var CALL_ROWS = "__calls/";
 var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS];
 
-// src/states/stored-alarm.ts
+// src/actors/alarms/stored-alarm.ts
 var MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
 var FIRST_PAUSE_MS = 1000;
 var MAX_DATE_MS = Date.UTC(9999, 11, 31);
 
-// src/states/alarm-retries.ts
+// src/actors/alarms/attempts/alarm-retries.ts
 var MAX_UNENDED = 3;
 var MAX_UNDECIDED = 17;
 var EXTRA_ATTEMPTS = 9;
@@ -2299,10 +2316,9 @@ class MemoryAlarms {
 // src/testing/memory-calls.ts
 var import_node = require("#client");
 
-// src/states/canonical-json.ts
+// src/actors/steps/canonical-json.ts
 var MAX_BYTES = 64 * 1024;
 var MAX_DEPTH = 64;
-var UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 var SEPARATORS = ` 	\r
 ,:`;
 var NUMBER2 = /^(-?)(\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,4}))?$/i;
@@ -2310,7 +2326,7 @@ function parseCanonical(data) {
   if (data.length > MAX_BYTES)
     return null;
   try {
-    const text = UTF8.decode(data);
+    const text = decodeStrictUtf8WithBom(data);
     JSON.parse(text);
     return new CanonicalReader(text).value(0);
   } catch (error) {

@@ -1,5 +1,5 @@
 # The service of compose.yaml. The paths begin at the repository's root.
-FROM python:3.13-slim
+FROM python:3.15-slim
 WORKDIR /app
 COPY clients/python/pyproject.toml clients/python/README.md clients/python/LICENSE client/
 COPY clients/python/src client/src

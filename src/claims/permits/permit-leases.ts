@@ -10,7 +10,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import { checkName } from "../../limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "../../api/checks/locks.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
-import { isOfHold, LEASE_PREFIX } from "./lease-grants.ts";
+import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";
 import { keyOf } from "./local-permits.ts";
 import { isAmong, PermitRenewer, renewAtLeader } from "./permit-renewer.ts";
 import type { SemaphoreContext } from "./context.ts";

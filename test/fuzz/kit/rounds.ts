@@ -1,6 +1,6 @@
 import { test as runnerTest } from "bun:test";
 import { join, relative } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LONG } from "../../kit/long.ts";
 import { seeds } from "../../kit/seeds.ts";
 import { FAILED_FUZZ_SEEDS } from "../../simulation/failed-seeds.ts";
@@ -47,7 +47,7 @@ export async function rounds<T>(
 }
 
 /** Checks a property of fast-check with `numRuns` values for each seed. */
-export async function checkProperty<T>(property: fc.IRawProperty<T>, numRuns = 100): Promise<void> {
+export async function checkProperty<T>(property: fc.Property<T>, numRuns = 100): Promise<void> {
   await rounds(1, ({ seed }) => fc.assert(property, { seed, numRuns }));
 }
 

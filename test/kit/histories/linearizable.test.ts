@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkLinearizable, type Model, type Operation } from "./linearizable.ts";
 
 type RegisterCall = { readonly write: number } | { readonly read: number };
@@ -76,7 +76,7 @@ function hasOrder(operations: readonly Operation<RegisterCall>[], value = 0): bo
   });
 }
 
-test("a random history is linearizable exactly if some order explains it", () => {
+test("a random history is linearizable exactly if some order explains it", async () => {
   const call = fc.oneof(
     fc.record({ write: fc.integer({ min: 1, max: 2 }) }),
     fc.record({ read: fc.integer({ min: 0, max: 2 }) }),
@@ -87,7 +87,7 @@ test("a random history is linearizable exactly if some order explains it", () =>
       from(startedAt, lasts === null ? null : startedAt + lasts, made),
     );
   const kinds = { linearizable: 0, violated: 0, undecided: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 6 }), (operations) => {
       const { kind } = checkLinearizable(REGISTER, operations);
       kinds[kind]++;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkLinearizable, type Model } from "./linearizable.ts";
 import { type RegisterCall, registerViolation } from "./register-order.ts";
 
@@ -9,14 +9,14 @@ const REGISTER: Model<string, RegisterCall> = {
   step: (state, { kind, value }) => (kind === "put" ? value : value === state ? state : null),
 };
 
-test("small random histories get the same verdict as by the search, and both verdicts occur", () => {
+test("small random histories get the same verdict as by the search, and both verdicts occur", async () => {
   const time = fc.record({ start: fc.nat(12), length: fc.nat(6) });
   const histories = fc.tuple(
     fc.array(fc.tuple(time, fc.boolean()), { minLength: 3, maxLength: 4 }),
     fc.array(fc.tuple(time, fc.constantFrom("", "0", "1", "2", "3")), { maxLength: 4 }),
   );
   const verdicts = { linearizable: 0, violated: 0, undecided: 0 };
-  for (const [puts, gets] of fc.sample(histories, { numRuns: 5_000, seed: 1 })) {
+  for (const [puts, gets] of await fc.sample(histories, { numRuns: 5_000, seed: 1 })) {
     const history = [
       ...puts.map(([{ start, length }, isOpen], i) => ({
         call: { kind: "put" as const, value: `${i}` },

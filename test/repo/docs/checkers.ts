@@ -35,7 +35,7 @@ const MYPY_CACHE = join(ROOT, "node_modules/.cache/manual-mypy");
 /** Requiring the examples pins the versions of their dependencies. */
 const GO_MODULE = `module example.com/manual
 
-go 1.24.0
+go 1.27.0
 
 require examples v0.0.0
 

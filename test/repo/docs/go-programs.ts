@@ -8,7 +8,7 @@ import { type CodeBlock, PAGES, ROOT } from "./manual.ts";
 
 const MODULE = `module example.com/manual
 
-go 1.24.0
+go 1.27.0
 
 replace hedgerow => ${JSON.stringify(join(ROOT, "clients/go"))}
 

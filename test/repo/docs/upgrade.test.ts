@@ -3,8 +3,9 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
+import { releasedTables } from "../../kit/postgres/released-tables.ts";
 import { findPostgres } from "../../kit/postgres/server.ts";
-import { LAST_RELEASE, RELEASE_104A0BD9 } from "../../kit/released.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { managedPostgres } from "./managed-postgres.ts";
 import { ROOT } from "./manual.ts";
 import { blockWith, runCommands } from "./shell.ts";
@@ -16,9 +17,8 @@ test.skipIf(findPostgres() === null)(
   "a user with the rights of operate/postgres.md sees the owner's migration of the tables of 0.1.0",
   async () => {
     const folder = await temporaryFolder();
-    const older = await RELEASE_104A0BD9.extract(join(folder, "older"));
     const { admin, examples, host } = await managedPostgres();
-    await Bun.$`${process.execPath} ${older} schema apply --store postgres://admin@${host}/my_database`.quiet();
+    await admin(releasedTables("locktable", "logtable"));
     await admin(`CREATE ROLE hedgerow LOGIN; ${blockWith(PAGE, "GRANT SELECT")}`);
     const commands = `${blockWith(PAGE, "schema apply", examples)}hedgerow doctor\n`;
     const printed = await runCommands(commands, folder, {

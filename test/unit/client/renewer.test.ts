@@ -1,6 +1,6 @@
 import { expect, mock, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ClaimLease } from "../../../src/client/lease/claim-lease.ts";
 import { ClientClaim, type Grant } from "../../../src/client/lease/client-claim.ts";
 import { Renewer } from "../../../src/client/lease/renewer.ts";
@@ -115,9 +115,9 @@ function tooLong(world: World, { until, freeAt }: ReturnType<typeof believed>): 
   return until > Math.max(freeAt, asleep ? resumedAt : 0);
 }
 
-test("with any delay, loss or pause, a client stops believing in its claim before another can acquire it", () => {
+test("with any delay, loss or pause, a client stops believing in its claim before another can acquire it", async () => {
   let begun = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(worlds, (world) => {
       const found = believed(world);
       if (found.begun) begun++;
@@ -128,12 +128,12 @@ test("with any delay, loss or pause, a client stops believing in its claim befor
   expect(begun).toBeGreaterThan(500);
 });
 
-test("control: a client that counts from when it reads a response continues for too long", () => {
-  const found = fc.check(
+test("control: a client that counts from when it reads a response continues for too long", async () => {
+  const checked = fc.assert(
     fc.property(worlds, (world) => !tooLong(world, believed(world, true))),
     { numRuns: 5_000 },
   );
-  expect(found.failed).toBe(true);
+  await expect(checked).rejects.toThrow("Property failed");
 });
 
 /** Returns until when a client holds its claim, if the renewals in `hanging` get no response. */

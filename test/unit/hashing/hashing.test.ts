@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { shardKey } from "../../../src/hashing/key.ts";
 import { compareUtf8 } from "../../../src/hashing/node.ts";
 import { entryCounts } from "../../../src/hashing/ring.ts";
@@ -13,21 +13,21 @@ const text = fc.oneof(
   fc.array(fc.nat(0xffff), { maxLength: 50 }).map((units) => String.fromCharCode(...units)),
 );
 
-test("a key hashes like the clients' XXH64 of its UTF-8, as bytes and as text, also if ill-formed", () => {
+test("a key hashes like the clients' XXH64 of its UTF-8, as bytes and as text, also if ill-formed", async () => {
   const check = (key: string) => {
     const bytes = new TextEncoder().encode(key);
     expect([shardKey(key), shardKey(bytes)].map(bigintOf)).toEqual([xxh64(bytes), xxh64(bytes)]);
   };
-  fc.assert(fc.property(text, check), { numRuns: 2_000 });
+  await fc.assert(fc.property(text, check), { numRuns: 2_000 });
   check("é".repeat(100_000));
 });
 
 const uint64 = fc.bigInt(0n, 2n ** 64n - 1n);
 const uint32 = fc.nat({ max: 2 ** 32 - 1 });
 
-test("the remainder of a 64-bit integer is exact for any 32-bit divisor", () => {
+test("the remainder of a 64-bit integer is exact for any 32-bit divisor", async () => {
   const divisor = fc.oneof(fc.constantFrom(1, 7, 65_537, 5_000_011, 2 ** 32), uint32);
-  fc.assert(
+  await fc.assert(
     fc.property(uint64, divisor, (value, by) => {
       const { high, low } = keyFrom(value);
       const modulus = new Modulus(by || 1);
@@ -39,8 +39,8 @@ test("the remainder of a 64-bit integer is exact for any 32-bit divisor", () => 
   );
 });
 
-test("the upper half of a product is exact", () => {
-  fc.assert(
+test("the upper half of a product is exact", async () => {
+  await fc.assert(
     fc.property(uint32, uint32, (a, b) => {
       expect(multiplyHigh(a, b) >>> 0).toBe(Number((BigInt(a) * BigInt(b)) >> 32n));
     }),
@@ -48,9 +48,9 @@ test("the upper half of a product is exact", () => {
   );
 });
 
-test("names are sorted by their UTF-8, as in Go and C++", () => {
+test("names are sorted by their UTF-8, as in Go and C++", async () => {
   const name = fc.string({ unit: "binary", maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, (a, b) => {
       expect(Math.sign(compareUtf8(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
     }),

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { shardKey } from "../../../src/hashing/key.ts";
 import type { ShardNode, ShardView } from "../../../src/hashing/node.ts";
 import type { Sharder } from "../../../src/hashing/sharder.ts";
@@ -30,8 +30,8 @@ function ownersOf(sharder: Sharder, sample: readonly string[]): string[] {
 }
 
 for (const { name, fast, plain } of ALL) {
-  test(`${name}: after any changes, owners in both views equal those of a version without updates, in bigints`, () => {
-    fc.assert(
+  test(`${name}: after any changes, owners in both views equal those of a version without updates, in bigints`, async () => {
+    await fc.assert(
       fc.property(fc.array(cluster, { minLength: 1, maxLength: 6 }), fc.array(key), (steps, ks) => {
         const sharder = fast();
         for (const nodes of steps) {

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KeyLevel } from "../../../src/http/dashboard/browser/key-level.ts";
 import { diffLines, formatValue } from "../../../src/http/dashboard/browser/values.ts";
 
-test("JSON is indented as JSON.stringify does", () => {
-  fc.assert(
+test("JSON is indented as JSON.stringify does", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), (value) => {
       expect(formatValue(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2));
     }),
@@ -18,9 +18,9 @@ test("large numbers, repeated names and text that is no JSON stay as they are", 
   expect(formatValue("{a: 1,b}")).toBe("{a: 1,b}");
 });
 
-test("a difference has all lines of both values, in order", () => {
+test("a difference has all lines of both values, in order", async () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c"));
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const without = (left: string) =>
         diffLines(before, after)?.flatMap(({ sign, text }) => (sign === left ? [] : [text]));
@@ -29,13 +29,13 @@ test("a difference has all lines of both values, in order", () => {
   );
 });
 
-test("a difference keeps as many lines as possible", () => {
+test("a difference keeps as many lines as possible", async () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c", "d"), { maxLength: 8 });
   const longest = ([x, ...a]: string[], [y, ...b]: string[]): number => {
     if (x === undefined || y === undefined) return 0;
     return x === y ? 1 + longest(a, b) : Math.max(longest(a, [y, ...b]), longest([x, ...a], b));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const kept = diffLines(before, after)?.filter(({ sign }) => sign === " ");
       expect(kept).toHaveLength(longest(before, after));

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   SpillReadResponseSchema,
   StreamToLeaderRequestSchema,
@@ -28,28 +28,28 @@ function written(schema: Parameters<typeof writers.get>[0], message: object): Ui
   return into.slice(4, size + 4);
 }
 
-test("replies of the leader are encoded like protobuf", () => {
+test("replies of the leader are encoded like protobuf", async () => {
   const check = (value: Uint8Array<ArrayBuffer>) => {
     const message = create(StreamToLeaderResponseSchema, { data: value });
     const bytes = toBinary(StreamToLeaderResponseSchema, message);
     expect(Buffer.compare(written(StreamToLeaderResponseSchema, { data: value }), bytes)).toBe(0);
   };
   for (const value of LONG) check(value);
-  fc.assert(fc.property(data, (value) => check(value as Uint8Array<ArrayBuffer>)));
+  await fc.assert(fc.property(data, (value) => check(value as Uint8Array<ArrayBuffer>)));
   expect(written(StreamToLeaderResponseSchema, {}).length).toBe(0);
 });
 
-test("spilled records are encoded like protobuf", () => {
+test("spilled records are encoded like protobuf", async () => {
   const check = (first: bigint, records: Uint8Array[]) => {
     const fields = { first, records: records as Uint8Array<ArrayBuffer>[] };
     const bytes = toBinary(SpillReadResponseSchema, create(SpillReadResponseSchema, fields));
     expect(Buffer.compare(written(SpillReadResponseSchema, fields), bytes)).toBe(0);
   };
   check(1n << 40n, LONG);
-  fc.assert(fc.property(fc.bigInt(0n, (1n << 53n) - 1n), fc.array(data), check));
+  await fc.assert(fc.property(fc.bigInt(0n, (1n << 53n) - 1n), fc.array(data), check));
 });
 
-test("messages of watches are encoded like protobuf, whichever message came before", () => {
+test("messages of watches are encoded like protobuf, whichever message came before", async () => {
   const plain = { key: "k", id: "-", value: "v", leader: "a:1", timestamp: 1, version: "-@1" };
   const changes = [{}, { key: "l" }, { value: "w" }, { timestamp: 2 }, { ttlMs: 5 }];
   const entry = fc
@@ -67,7 +67,7 @@ test("messages of watches are encoded like protobuf, whichever message came befo
   );
   const check = (schema: DescMessage, given: object, expected: object) =>
     expect(written(schema, given)).toEqual(toBinary(schema, create(schema, expected as never)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 2 }), fields, (entries, rest) => {
       const [shared, own] = [watchedToWire(entries), entries.map(entryToWire)];
       check(WatchPrefixResponseSchema, { ...rest, entries: shared }, { ...rest, entries: own });
@@ -77,7 +77,7 @@ test("messages of watches are encoded like protobuf, whichever message came befo
   );
 });
 
-test("responses of feeds and subscriptions are encoded like protobuf", () => {
+test("responses of feeds and subscriptions are encoded like protobuf", async () => {
   const entry = entryToWire({
     key: "k",
     id: "-",
@@ -109,7 +109,7 @@ test("responses of feeds and subscriptions are encoded like protobuf", () => {
     expect(Buffer.compare(written(schema, message), expected)).toBe(0);
   };
   check(WatchFeedResponseSchema, { ids: [1], event: { case: "topic", value: { data: LONG } } });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(id, { maxLength: 200, size: "max" }),
       event,
@@ -123,7 +123,7 @@ test("responses of feeds and subscriptions are encoded like protobuf", () => {
   );
 });
 
-test("messages for the leader are decoded like protobuf, in any form", () => {
+test("messages for the leader are decoded like protobuf, in any form", async () => {
   const read = readers.get(StreamToLeaderRequestSchema);
   const check = (bytes: Uint8Array) => {
     const fast = read?.(bytes) as { part: unknown } | null;
@@ -147,7 +147,7 @@ test("messages for the leader are decoded like protobuf, in any form", () => {
   ]) {
     check(Uint8Array.from(odd));
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 6 }), (rest) => void check(Uint8Array.of(10, ...rest))),
   );
 });

@@ -1,16 +1,16 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ForgottenRanges } from "../../../src/keys/expiry/forgotten-ranges.ts";
 
 const SECOND = 1_000_000;
 
-test("pages that start at the earliest range reach each row by its time, within the limit of ranges", () => {
+test("pages that start at the earliest range reach each row by its time, within the limit of ranges", async () => {
   const row = fc.record({
     timestamp: fc.nat(200).map((n) => 1 + n * 300_000),
     checkAt: fc.nat(50),
   });
   const rowLists = fc.array(row, { size: "large" });
-  fc.assert(
+  await fc.assert(
     fc.property(rowLists, fc.integer({ min: 1, max: 20 }), fc.nat(9), (rows, max, seconds) => {
       const ranges = new ForgottenRanges(max);
       for (const { timestamp, checkAt } of rows) ranges.add(timestamp, timestamp, checkAt);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   mayBeWatched,
   type NameFilter,
@@ -17,9 +17,9 @@ function builderOf(keys: string[], prefixes: string[] = []) {
   });
 }
 
-test("each watched key and each key under a watched prefix passes, also if it was added later", () => {
+test("each watched key and each key under a watched prefix passes, also if it was added later", async () => {
   const text = fc.string({ unit: "binary", maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text, fc.boolean())), text, (names, rest) => {
       const [keys, prefixes] = [range(8).map(String), [] as string[]];
       const builder = builderOf(keys, prefixes);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import {
   type CommitsResponse,
@@ -158,7 +158,7 @@ test("every write is reported, whatever the order of writes and requests", async
     fc.record({ token: fc.constantFrom(7, 8, 9) }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const { commits, ask, timeOut } = setUp();
       let token = 7;
       let seen: CommitsResponse = { ...NOTHING, keys: [], prefixes: [] };

@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TtlSchedule } from "../../../src/keys/expiry/ttl-schedule.ts";
 
 const version = (key: string, timestamp: number) => ({ key, id: "id", timestamp, ttlMs: 1 });
 
-test("each key's last version is taken once, in the order of the moments, unless it is reported as forgotten", () => {
+test("each key's last version is taken once, in the order of the moments, unless it is reported as forgotten", async () => {
   const add = fc.record({ key: fc.nat(60).map(String), checkAt: fc.nat(100) });
   const capacity = fc.constantFrom(2_000, Infinity);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(add, { size: "large" }), capacity, (adds, maxBytes) => {
       const forgotten = new Map<number, number>();
       const schedule = new TtlSchedule(maxBytes, (timestamp, at) => forgotten.set(timestamp, at));

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readWholeChanges } from "../../../src/keys/watch/whole-changes.ts";
 import type { ChangePage, StoredEntry } from "../../../src/store/ports.ts";
 
@@ -17,7 +17,7 @@ type Changes = (prefix: string, after: number) => Promise<ChangePage>;
 
 /** Checks that `read` yields each row once, and each transaction in one page, wherever the store's pages end. */
 function checkPages(read: Read): Promise<void> {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     transactions,
     fc.integer({ min: 1, max: 9 }),
     async (written, scanned) => {

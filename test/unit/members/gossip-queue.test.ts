@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GossipQueue } from "../../../src/members/gossip-queue.ts";
 
 test("the newest records come first, and those sent least often before others", () => {
@@ -21,9 +21,9 @@ test("a record that was sent often enough is removed, and a newer one starts aga
   expect([queue.size, queue.has("a")]).toEqual([0, false]);
 });
 
-test("no name is in a message twice, and each is sent exactly up to the limit", () => {
+test("no name is in a message twice, and each is sent exactly up to the limit", async () => {
   const names = fc.array(fc.constantFrom("a", "b", "c", "d", "e"), { maxLength: 400 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.integer({ min: 1, max: 5 }), (added, limit) => {
       const queue = new GossipQueue();
       for (const name of added) queue.add(name);

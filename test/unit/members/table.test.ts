@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   fromWire,
   Liveness,
@@ -210,7 +210,7 @@ test("states go viewer, participant, terminating, and no other way: the error na
   expect(() => table.changeState(PeerState.PARTICIPANT, 0)).toThrow(/TERMINATING.*PARTICIPANT/);
 });
 
-test("records received in any order, any number of times, give the same list", () => {
+test("records received in any order, any number of times, give the same list", async () => {
   const statement = fc.record({
     name: fc.constantFrom("b", "c"),
     incarnation: fc.integer({ min: 1, max: 3 }),
@@ -222,7 +222,7 @@ test("records received in any order, any number of times, give the same list", (
     for (const one of said) table.merge(one, 0);
     return table.all().sort((a, b) => (a.name < b.name ? -1 : 1));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(statement), fc.integer(), (statements, seed) => {
       const said = statements.map((one) => record(one.name, one));
       const shuffled = [...said, ...said].sort((a, b) => hash(a, seed) - hash(b, seed));

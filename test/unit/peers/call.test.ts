@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { DescMessage } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import { CommitRequestSchema, CommitResponseSchema } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import { AppendRequestSchema, DeliverRequestSchema } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
@@ -47,8 +47,8 @@ function outcomeOf(run: () => unknown): unknown {
 
 test.each(MESSAGES)(
   "a message of type %# has the same bytes and fields as with protobuf's own codec",
-  (schema, fields) => {
-    fc.assert(
+  async (schema, fields) => {
+    await fc.assert(
       fc.property(fields, (given) => {
         const expected = encode(schema, given);
         expect(encodeCallMessage(schema, given).body).toEqual(expected);
@@ -61,8 +61,8 @@ test.each(MESSAGES)(
 
 test.each(MESSAGES)(
   "a damaged message of type %# has the same outcome as with protobuf's own codec",
-  (schema, fields) => {
-    fc.assert(
+  async (schema, fields) => {
+    await fc.assert(
       fc.property(fields, fc.nat(), fc.nat(255), fc.nat(3), (given, at, byte, cut) => {
         const whole = encode(schema, given);
         whole[at % Math.min(whole.length, 24)] = byte;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import { Http1ResponseParser } from "../../../src/peers/http1.ts";
 
@@ -26,10 +26,10 @@ function read(text: string | Buffer, sizes: readonly number[] = [1e9]) {
 
 const HEAD = "HTTP/1.1 200 OK\r\nContent-Type: a/b\r\n";
 
-test("a chunked body is decoded from pieces of any size", () => {
+test("a chunked body is decoded from pieces of any size", async () => {
   const chunks = fc.array(fc.string({ minLength: 1, maxLength: 40 }), { maxLength: 6 });
   const sizes = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(chunks, sizes, (parts, cuts) => {
       const latin = parts.map((part) => Buffer.from(part).toString("latin1"));
       const body = latin.map((part) => `${part.length.toString(16)}\r\n${part}\r\n`).join("");

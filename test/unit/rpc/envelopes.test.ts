@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EnvelopeReader, envelope } from "../../../src/rpc/envelopes.ts";
 
 function readAll(reader: EnvelopeReader): Uint8Array[] {
@@ -8,10 +8,10 @@ function readAll(reader: EnvelopeReader): Uint8Array[] {
   return all;
 }
 
-test("messages arrive unchanged from chunks of any size", () => {
+test("messages arrive unchanged from chunks of any size", async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
   const cuts = fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, cuts, (sent, sizes) => {
       const stream = Buffer.concat(sent.map(envelope));
       const reader = new EnvelopeReader(1_000);

@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RecentMap } from "../../../src/runtime/recent-map.ts";
 
 test("an entry over the limit replaces the oldest one", () => {
@@ -18,10 +18,10 @@ test("evictions share an iterator, which is renewed after `limit` sets", () => {
   expect(keys).toHaveBeenCalledTimes(10);
 });
 
-test("the oldest entry is evicted after any sets, deletes and clears", () => {
+test("the oldest entry is evicted after any sets, deletes and clears", async () => {
   const step = fc.tuple(fc.nat(20), fc.nat(12));
   const steps = fc.array(step, { maxLength: 300, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(8), steps, (limit, all) => {
       const map = new RecentMap<number, true>(limit);
       let expected: number[] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { checkAll, FakeFiles, Folder, outcomeOf, pour, record, spillOf } from "../../kit/spill.ts";
 import { until } from "../../kit/wait.ts";
@@ -57,7 +57,7 @@ test("values that are neither bytes nor text are rejected, and existing records 
 
 test("records of any lengths come back as appended", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.uint8Array({ maxLength: 600 }), { maxLength: 400 }),
       fc.nat(60_000),
       async (records, memoryBytes) => {

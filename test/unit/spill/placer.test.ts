@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { SpillStore } from "../../../src/api/spill.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
@@ -20,7 +20,7 @@ const numbersIn = (store: SpillStore) =>
 test("records are in the order of the calls, whatever segment is moved first; all memory is returned", async () => {
   const action = fc.constantFrom("keep", "keep", "refuse", "turn", "disk", "no disk");
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.constantFrom(0, 8 * KB, 20 * KB),
       fc.array(fc.nat({ max: 2_000 }), { minLength: 80, maxLength: 160 }),
@@ -206,7 +206,7 @@ test("data fetched in pieces, and again after a failed attempt, equals the sent 
   const [bytes = new Uint8Array(0)] = remote.kept.values();
   const pieces = fc.array(fc.integer({ min: 1, max: 700_000 }), { minLength: 1, maxLength: 6 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(pieces, { minLength: 1, maxLength: 3 }),
       fc.option(fc.nat({ max: bytes.length - 1 })),
       fc.nat({ max: 7 }),

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Batch } from "../../../src/spill/batch.ts";
 import { Budget } from "../../../src/spill/budget.ts";
 import { BufferPool, type RecordBuffer } from "../../../src/spill/buffer-pool.ts";
@@ -28,10 +28,10 @@ function world() {
   return { clock, memory, buffers, segmentOf };
 }
 
-test("records of all lengths are stored as appended, also in reused buffers", () => {
+test("records of all lengths are stored as appended, also in reused buffers", async () => {
   const { memory, buffers, segmentOf } = world();
   const runs = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(runs, fc.nat(100), (records, expected) => {
       const segment = segmentOf(4_096, expected);
       const taken = records.filter((one) => segment.append(one));

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import { commitOf } from "../../kit/append.ts";
 import { connectFull, entry, type FullStore } from "../../contract/world.ts";
@@ -122,7 +122,7 @@ async function outcomeOf(step: Step, world: HandWorld, store: FullStore): Promis
 
 test("SQLite and memory respond identically to every history of calls, to the microsecond", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 50, maxLength: 120 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 50, maxLength: 120 }), async (steps) => {
       await using memory = await memoryWorld();
       await using sqlite = await sqliteWorld();
       const inMemory = await connectFull(memory);
@@ -134,6 +134,6 @@ test("SQLite and memory respond identically to every history of calls, to the mi
       await inSqlite.close();
     }),
     // Shrinking could use up the test's time, and hide the failure.
-    { numRuns: 40, interruptAfterTimeLimit: 50_000, markInterruptAsFailure: true },
+    { numRuns: 40, plugins: [fc.interruptAfterTimeLimit(50_000, { failOnInterrupt: true })] },
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Permit } from "../../../src/store/ports.ts";
 import { decodePermit, decodeRows, permitRow } from "../../../src/store/semaphore-rows.ts";
 
@@ -11,8 +11,8 @@ const permit: fc.Arbitrary<Permit> = fc.record({
   detached: fc.boolean(),
 });
 
-test("an encoded permit is decoded to the same permit", () => {
-  fc.assert(
+test("an encoded permit is decoded to the same permit", async () => {
+  await fc.assert(
     fc.property(permit, (given) => {
       const { key, value } = permitRow("s", given);
       expect(decodePermit(key, value)).toEqual(given);
@@ -37,8 +37,8 @@ const value = fc.oneof(
     .map((fields) => JSON.stringify(fields)),
 );
 
-test("any value is decoded as a permit of the owner in the key", () => {
-  fc.assert(
+test("any value is decoded as a permit of the owner in the key", async () => {
+  await fc.assert(
     fc.property(fc.string(), value, (owner, text) => {
       const read = decodePermit(`__caller=${owner}`, text);
       expect(read.owner).toBe(owner);

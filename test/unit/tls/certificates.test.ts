@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   createAuthority,
   integer,
@@ -57,11 +57,11 @@ test("a node's certificate has its name and both usages, and is valid for the gi
   expect(Date.parse(own.validTo)).toBe(lifetime.notAfterMs);
 });
 
-test("certificates are well-formed with any name and serial number", () => {
+test("certificates are well-formed with any name and serial number", async () => {
   const authority = createAuthority(validity());
   const issuer = new X509Certificate(authority.cert);
   const name = fc.stringMatching(/^[a-z0-9.:-]{1,200}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(name, (host) => {
       const { cert } = issueCertificate(authority, `hedgerow://${host}/1`, validity());
       const parsed = new X509Certificate(cert);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SemaphoreState } from "../../../../src/claims/permits/leader/state.ts";
 import type { AcquireOutcome, Permit, PermitChange } from "../../../../src/store/ports.ts";
 import {
@@ -102,8 +102,8 @@ class Run {
   }
 }
 
-test("after any history the table has at most the limit of permits, and equals the state", () => {
-  fc.assert(
+test("after any history the table has at most the limit of permits, and equals the state", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const run = new Run();
       for (const step of steps) {

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { heapStats } from "bun:jsc";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HedgerowError } from "../../../../src/errors.ts";
 import {
   LinkRequestSchema,
@@ -129,7 +129,7 @@ test("the credit is unchanged after long transfers of messages and chunks of any
   const message = fc.constantFrom(0, 1, 63, 1_000, 32 * KB, 40 * KB, 200 * KB, MB, 4 * MB);
   const chunk = fc.constantFrom(777, 16 * KB, 65_000, Number.POSITIVE_INFINITY);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...NAMES),
       fc.array(fc.tuple(message, chunk), { minLength: 1, maxLength: 25 }),
       async (name, messages) => {

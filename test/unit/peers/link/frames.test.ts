@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   LinkRequestSchema,
   type StreamFrame,
@@ -40,8 +40,8 @@ const control = fc.oneof(
   fc.record({ stream: fc.nat(), open: fc.record({ kind: fc.string(), opening: fc.uint8Array() }) }),
 );
 
-test("frames are compatible with protobuf's own codec, in both directions", () => {
-  fc.assert(
+test("frames are compatible with protobuf's own codec, in both directions", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(message, control)), fc.nat(5), (items, takes) => {
       const writer = new FrameWriter();
       const expected: FrameInit[] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { HedgerowError } from "../../../../src/errors.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { copyOf } from "../../../../src/peers/link/frames.ts";
@@ -84,13 +84,13 @@ test("a stream that allows no pause ends the pause of both sides", () => {
   expect([caller.ended, server.ended]).toEqual([true, true]);
 });
 
-test("in any order of streams and pauses, neither side takes a pause for silence", () => {
+test("in any order of streams and pauses, neither side takes a pause for silence", async () => {
   const step = fc.record({
     action: fc.constantFrom("open", "open with pauses", "cancel", "wait"),
     allowedMs: fc.constantFrom(0, 1, 300, 4_000, 30_000),
     waitMs: fc.constantFrom(0, 100, 260, 3_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(1, 200, 600), fc.array(step), (delayMs, steps) => {
       const { open, pass, errors, caller, server } = connect({ delayMs });
       let currentMs = 4_000;

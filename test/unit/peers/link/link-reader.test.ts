@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { heapStats } from "bun:jsc";
 import { create, toBinary } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LinkRequestSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
 import {
@@ -139,7 +139,7 @@ test.each([false, true])(
   },
 );
 
-test("messages arrive unchanged in any chunks, many in one or byte by byte", () => {
+test("messages arrive unchanged in any chunks, many in one or byte by byte", async () => {
   const message = fc
     .tuple(
       fc.constantFrom(1, 2, BYTES, BYTES + 1, BYTES + 2 ** 30),
@@ -147,7 +147,7 @@ test("messages arrive unchanged in any chunks, many in one or byte by byte", () 
     )
     .map(([stream, length]) => messageOf(stream, length));
   const size = fc.constantFrom(1, 2, 3, 7, 23, 24, 25, 1_000, 16 * KB, 64 * KB, 512 * KB);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(message, { maxLength: 6 }),
       fc.array(size, { minLength: 1, maxLength: 10 }),
@@ -223,10 +223,10 @@ function readCall(data: Uint8Array, rare: object, sizes: readonly number[]) {
   return { frames, keptChunks };
 }
 
-test("a call's part arrives unchanged in any chunks, and only its end has the method", () => {
+test("a call's part arrives unchanged in any chunks, and only its end has the method", async () => {
   const size = fc.constantFrom(1, 7, 39, 40, 44, 45, 46, 1_000, 16 * KB, 64 * KB, 512 * KB);
   const length = fc.constantFrom(1, 32 * KB, 40 * KB, 128 * KB, 256 * KB);
-  fc.assert(
+  await fc.assert(
     fc.property(length, fc.array(size, { minLength: 1, maxLength: 10 }), (bytes, sizes) => {
       const { frames } = readCall(messageOf(0, bytes).data, { totalBytes: MB }, sizes);
       expect(frames.length).toBeLessThan(bytes / 512 + 1);

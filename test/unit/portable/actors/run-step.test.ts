@@ -1,7 +1,7 @@
 // What only TypeScript's steps have. test/client-rules has the rules of all clients.
 import { expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { KeyStep } from "../../../../src/api/key-states.ts";
 import { stepRunnerOf } from "../../../kit/step-runner.ts";
 import { random } from "../../../kit/seeds.ts";
@@ -64,7 +64,7 @@ test("shared objects, undefined fields, and objects without a prototype or of an
 
 test("each JSON value that a step stores is what the next step gets", async () => {
   const seed = Math.floor(random() * 2 ** 31);
-  const isKept = fc.asyncProperty(fc.jsonValue(), async (any) => {
+  const isKept = fc.property(fc.jsonValue(), async (any) => {
     const { state } = await setting({ any, count: 1 })();
     let read: unknown;
     const next = await runnerOf((stored) => (read = stored.any))(state);

@@ -1,7 +1,7 @@
 // A method gets what its caller passed, and a caller what the method returned, or there is an error or a warning.
 import { expect, test } from "bun:test";
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { z } from "zod";
 import { actor, HedgerowError, method, Rejected } from "../../../../src/index.ts";
 import { BASE_SEED } from "../../../kit/seeds.ts";
@@ -56,7 +56,7 @@ const { typed } = fc.letrec<{ typed: Typed }>((tie) => ({
 /** Runs the property for arguments or results. `wire` stands between both sides. Returns the number of each kind of end. */
 async function checkCalls(way: "argument" | "result", wire: Wire) {
   const ends = { same: 0, refused: 0, warned: 0 };
-  const property = fc.asyncProperty(typed, async ({ schema, value }) => {
+  const property = fc.property(typed, async ({ schema, value }) => {
     let arrived: unknown;
     const pass =
       way === "argument"

@@ -1,7 +1,7 @@
 // What a step leaves is what the next one sees, or there is an error.
 import { expect, test } from "bun:test";
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { actor, HedgerowError, method } from "../../../../src/index.ts";
 import { BASE_SEED } from "../../../kit/seeds.ts";
 import { stepsOf } from "../actors/actor-kit.ts";
@@ -12,7 +12,7 @@ type State = Record<string, unknown>;
 /** Runs the property. `store` stands between the two steps. Returns the number of each kind of end. */
 async function checkSteps(store: (state: string) => string) {
   const ends = { kept: 0, failed: 0 };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     objectOf(nested(plain)),
     objectOf(anyValue),
     fc.boolean(),

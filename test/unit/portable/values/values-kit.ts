@@ -1,5 +1,5 @@
 // Random values for the properties of states and calls.
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const name = fc.constantFrom(
   "a",

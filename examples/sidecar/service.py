@@ -49,7 +49,7 @@ class Replies:
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    server: "Service"
+    server: Service
     protocol_version = "HTTP/1.1"  # keeps connections open for the next message
     disable_nagle_algorithm = True
 

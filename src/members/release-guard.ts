@@ -55,8 +55,10 @@ export class ReleaseGuard {
     for (const member of joined) {
       // A record without a release may be of any node, since 0.1.0 drops the field when it passes a record on.
       if (member.release === undefined || !isUnsupported(member.release)) continue;
-      if (member.incarnation < incarnation && clock.now() < this.#settledAt)
-        return onFatal(unsupportedMemberError(member));
+      if (member.incarnation < incarnation && clock.now() < this.#settledAt) {
+        onFatal(unsupportedMemberError(member));
+        return;
+      }
       const fields = { member: member.address, release: member.release };
       logger.error(`a member has a release before ${LAST_RELEASE}: update or stop it`, fields);
     }

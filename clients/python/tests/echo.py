@@ -25,7 +25,7 @@ class Echo:
         self.method = declaration_of(kind).method_of(echo)
         self.key = OfflineKey(declaration_of(kind).key_state)
 
-    def call(self, value: object, owner: "Echo | None" = None) -> Any:
+    def call(self, value: object, owner: Echo | None = None) -> Any:
         return self.method.decode_result("k", (owner or self).send(self.method.encode_call([value], {})))
 
     def call_with_json(self, tree: object) -> Any:

@@ -110,7 +110,7 @@ class Node:
         self._command = [str(binary), "serve", "--store", f"sqlite:{folder}/store.db", *flags]
         self._command += ["--peer-addr", self.address, "--http-addr", f"127.0.0.1:{self.port}"]
 
-    def __enter__(self) -> "Node":
+    def __enter__(self) -> Node:
         self.start()
         return self
 

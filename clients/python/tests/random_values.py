@@ -9,7 +9,7 @@ from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Enum, Flag, IntEnum, StrEnum
 from functools import partial
-from typing import Any, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
@@ -53,7 +53,6 @@ ANY = (Any, [None, 1, 1.0, True, {"b": [1], "a": {}}], [(1,), {1}, {1: 2}, NOON,
 
 
 FORMS = ["leaf", "any", "list", "tuple", "pair", "sequence", "set", "dict", "record", "typed dict", "union", "generic"]
-Item = TypeVar("Item")
 
 
 class AnySequence(tuple[object, ...]):
@@ -61,7 +60,7 @@ class AnySequence(tuple[object, ...]):
 
 
 @dataclasses.dataclass
-class Box(Generic[Item]):
+class Box[Item]:
     field_0: Item | None = None
 
 

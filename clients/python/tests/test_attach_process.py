@@ -57,7 +57,7 @@ def test_a_signal_detaches_a_program(server: Node, source: str, signalled: signa
 def test_a_forked_child_holds_nothing_and_does_not_detach_its_parent(server: Node) -> None:
     source = """
 import os, sys, time, warnings, hedgerow
-warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
+warnings.filterwarnings("ignore", ".*multi-threaded")
 with hedgerow.attach(sys.argv[1], on_key=lambda *_: "parent", on_send=print, timeout=600) as node:
     while not ((owned := node.owned("k")) and node.is_leader):
         time.sleep(0.02)

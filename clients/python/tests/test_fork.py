@@ -11,7 +11,7 @@ from streaming_proxy import streaming_proxy
 
 PRELUDE = """
 import asyncio, os, signal, sys, warnings, hedgerow
-warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
+warnings.filterwarnings("ignore", ".*multi-threaded")
 url = sys.argv[1]
 def is_child():
     if (child := os.fork()) == 0:

@@ -8,7 +8,6 @@ from functools import partial
 from itertools import chain, islice
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TypeVar
 from unittest.mock import Mock
 
 import pytest
@@ -19,14 +18,12 @@ import hedgerow
 from hedgerow._runtime.free_threading import IS_FREE_THREADED
 from hedgerow._transport.connection import Connection
 
-Item = TypeVar("Item")
-
 THREADS = 4
 ROUNDS = 4 if IS_FREE_THREADED else 1
 ITEMS = [b"item %d;" % number for number in range(50_000)]
 
 
-def read_in_threads(iterators: list[Iterator[Item]]) -> Counter[Item]:
+def read_in_threads[Item](iterators: list[Iterator[Item]]) -> Counter[Item]:
     def read(iterator: Iterator[Item]) -> list[Item]:
         start.wait()
         return list(iterator)
@@ -40,7 +37,7 @@ def has_arrived(replies: hedgerow.Stream[bytes]) -> bool:
     return replies._inbox.has_ended
 
 
-def assert_each_once(found: Counter[Item], expected: list[Item]) -> None:
+def assert_each_once[Item](found: Counter[Item], expected: list[Item]) -> None:
     wanted = Counter(expected)
     assert (list(found - wanted)[:3], list(wanted - found)[:3]) == ([], [])
 

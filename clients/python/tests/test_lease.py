@@ -96,7 +96,7 @@ def test_a_slow_renewal_can_start_the_next_one_as_an_eager_task(monkeypatch: pyt
     use_clock(monkeypatch, times)
 
     async def main() -> None:
-        asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", None))  # since Python 3.12
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
         renewed_thrice = asyncio.Event()
 
         async def renew(*_: object) -> Duration:

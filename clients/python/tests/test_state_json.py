@@ -11,7 +11,7 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from enum import Enum, IntEnum
 from functools import cached_property
-from typing import Annotated, Any, Literal, NewType, Optional, TypeVar
+from typing import Annotated, Any, Literal, NewType, Optional
 from uuid import UUID, uuid4
 
 import pydantic
@@ -20,7 +20,6 @@ import pytest
 import hedgerow
 from hedgerow.testing import OfflineKey
 
-State = TypeVar("State")
 UserId = NewType("UserId", int)
 
 
@@ -69,7 +68,7 @@ class Order(pydantic.BaseModel):
     _cache: int = 0
 
 
-def stored_after(kind: type[State], stored: object, change: Callable[[State], object]) -> str | None:
+def stored_after[State](kind: type[State], stored: object, change: Callable[[State], object]) -> str | None:
     """The key's value after one step."""
 
     def on_message(state: State, _: bytes, __: hedgerow.Step) -> None:
@@ -81,7 +80,7 @@ def stored_after(kind: type[State], stored: object, change: Callable[[State], ob
     return key._stored
 
 
-def tree_after(kind: type[State], stored: object, change: Callable[[State], object]) -> Any:
+def tree_after[State](kind: type[State], stored: object, change: Callable[[State], object]) -> Any:
     return json.loads(stored_after(kind, stored, change) or "null")
 
 

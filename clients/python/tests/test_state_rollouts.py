@@ -117,7 +117,7 @@ class Plan(Enum):
     UNKNOWN = "unknown"
 
     @classmethod
-    def _missing_(cls, value: object) -> "Plan":
+    def _missing_(cls, value: object) -> Plan:
         return cls.UNKNOWN
 
 

@@ -157,7 +157,7 @@ def test_a_loop_that_stops_during_its_request_holds_up_no_other_loop(node: Node)
 def test_each_forked_child_is_a_publisher_of_its_own(node: Node) -> None:
     source = """
 import os, sys, warnings, hedgerow
-warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
+warnings.filterwarnings("ignore", ".*multi-threaded")
 cluster = hedgerow.connect(sys.argv[1], timeout=600)
 for _ in range(2):
     if os.fork() == 0:

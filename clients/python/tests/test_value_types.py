@@ -274,16 +274,7 @@ class Box[T]:
 
 @pytest.mark.parametrize("future", ["", "from __future__ import annotations"])
 def test_a_step_that_only_type_checkers_know_is_accepted(future: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Runs as much of the newer syntax as this Python has."""
-    source = NEWER_SYNTAX
-    if sys.version_info < (3, 14):
-        future = "from __future__ import annotations"
-    if sys.version_info < (3, 13):
-        source = source.replace(
-            "type Term = Number | Sum\ntype Pair[T] = tuple[T, T]", "from typing import *\nT = TypeVar('T')"
-        )
-        source = source.replace("Box[T]:", "Box(Generic[T]):") + "Term = Number | Sum\nPair = tuple[T, T]"
     monkeypatch.setitem(sys.modules, "declared", module := ModuleType("declared"))
-    exec(compile(future + source, "declared", "exec", dont_inherit=True), vars(module))
+    exec(compile(future + NEWER_SYNTAX, "declared", "exec", dont_inherit=True), vars(module))
     term = module.Sum((module.Number(), module.Number()))
     assert OfflineActor(module.Sums).call(module.Sums.keep, term, module.Box(MINUTE)).last == term

@@ -2,7 +2,7 @@ from django.db import models
 
 
 class Show(models.Model):
-    seats: "models.IntegerField[int, int]" = models.IntegerField()
+    seats: models.IntegerField[int, int] = models.IntegerField()
 
     def free_seats(self) -> int:
         orders = Order.objects.filter(show=self).exclude(status="expired")
@@ -10,6 +10,6 @@ class Show(models.Model):
 
 
 class Order(models.Model):
-    show: "models.ForeignKey[Show, Show]" = models.ForeignKey(Show, models.CASCADE)
-    seats: "models.IntegerField[int, int]" = models.IntegerField()
-    status: "models.TextField[str, str]" = models.TextField(default="held")
+    show: models.ForeignKey[Show, Show] = models.ForeignKey(Show, models.CASCADE)
+    seats: models.IntegerField[int, int] = models.IntegerField()
+    status: models.TextField[str, str] = models.TextField(default="held")

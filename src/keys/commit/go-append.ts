@@ -1,5 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
-import { type AppendRequest } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { AppendRequest } from "../../gen/hedgerow/v1/peer_pb.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import { entryLimitsOf, type LogOptions } from "../options.ts";
 import { checkWrite, type Write } from "../write.ts";

@@ -131,7 +131,7 @@ class Session:
             if isinstance(error, hedgerow.RejectedError):
                 notice(f"rejected with {error.rejection.code} and {error.rejection.text}")
             events.append({"event": "failure", "number": number, "code": error.code, "message": error.message})
-        except (asyncio.CancelledError, KeyboardInterrupt):
+        except asyncio.CancelledError, KeyboardInterrupt:
             events.append({"event": "failure", "number": number, "code": "canceled", "message": ""})
 
     async def _call(self, number: int, call: Call) -> object:

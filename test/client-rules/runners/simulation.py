@@ -74,7 +74,7 @@ def wake_sleepers() -> None:
         wake()
 
 
-def _take(parts: "queue.SimpleQueue[Json | None]", deadline: float) -> Json:
+def _take(parts: queue.SimpleQueue[Json | None], deadline: float) -> Json:
     """Blocks until a part arrives. Raises TimeoutError at the simulated deadline."""
     with _sleeping(deadline, lambda: parts.put(None)):
         while now < deadline:

@@ -87,7 +87,7 @@ async def read_all(elements: Any, call: Call, take: Callable[[str], None]) -> No
         await sleep(next(pauses_ms, 0) / 1000)
 
 
-async def run(script: str, messages: Any = None, context: Any = None) -> AsyncGenerator[bytes | str, None]:
+async def run(script: str, messages: Any = None, context: Any = None) -> AsyncGenerator[bytes | str]:
     for word in script.split():
         match word.split(":"):
             case ["sleep", ms]:
@@ -110,7 +110,7 @@ async def run(script: str, messages: Any = None, context: Any = None) -> AsyncGe
                 yield item_of(word)
 
 
-def iterable_of(items: AsyncGenerator[bytes | str, None]) -> object:
+def iterable_of(items: AsyncGenerator[bytes | str]) -> object:
     """With threads, the client takes only plain iterables."""
 
     def blocking() -> Iterator[object]:
@@ -126,7 +126,7 @@ async def words_of(messages: Any) -> str:
     try:
         async for message in each_of(messages):
             words.append(word_of(message))
-    except (hedgerow.HedgerowError, asyncio.CancelledError):
+    except hedgerow.HedgerowError, asyncio.CancelledError:
         return " ".join([*words, "ERROR"])
     return " ".join([*words, "END"])
 

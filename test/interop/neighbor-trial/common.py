@@ -61,7 +61,7 @@ class Load:
     errors: list[str] = field(default_factory=list)
 
     @staticmethod
-    def of(command: dict[str, Any]) -> "Load":
+    def of(command: dict[str, Any]) -> Load:
         return Load(command["kind"], command["workers"], command["count"], command["delayMs"], b"x" * command["bytes"])
 
     @property

@@ -102,7 +102,7 @@ describe.each(Object.entries(NEWCOMERS))("a newcomer (%s) during a hand-over", (
 
 test("a leader passes on 50 releases of one turn", () => {
   story = new LockStory();
-  const [leader, holder, other] = story.leaderFirst();
+  const [, holder, other] = story.leaderFirst();
   const held = NAMES.map((name) => story.taken(holder, name));
   const waiters = NAMES.map((name) => story.waiting(other, {}, name));
   story.pass(100);

@@ -7,7 +7,6 @@ from typing import Self
 from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
-from ._actors.decorators import Actor
 from ._actors.handles import AsyncActorHandle
 from ._actors.listing import ListedActor, async_listed_actors
 from ._arguments import (
@@ -52,7 +51,7 @@ from ._transport.connection import Connection, File, Method, Token
 from ._transport.pages import async_pages, history_request
 from ._transport.publisher import Publisher
 from ._transport.publisher_sequence import PublisherSequence
-from ._transport.service import Request, Response, Service
+from ._transport.service import Service
 from ._types import (
     Batch,
     Entry,
@@ -95,7 +94,7 @@ def connect_async(
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
     close_on_signal: bool = False,
-) -> "AsyncCluster":
+) -> AsyncCluster:
     """Returns a client for one event loop. The options and errors are those of `connect`.
 
     With `close_on_signal`, call it in a coroutine of the client's loop. `sys.exit()` in a task, job, handler or
@@ -580,7 +579,9 @@ class AsyncCluster:
         request = pb.SendToOwnerRequest(key=key, data=data, callers=callers)
         return (await self._calls.call(Service.send_to_owner, request, "at_most_once", timeout)).data
 
-    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> AsyncActorHandle[Actor]:
+    def actor[Actor](
+        self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None
+    ) -> AsyncActorHandle[Actor]:
         """Returns the handle of one actor, as `Cluster.actor` does. It sends nothing.
 
         Example:
@@ -588,7 +589,7 @@ class AsyncCluster:
         """
         return AsyncActorHandle(self, actor_type, id, timeout)
 
-    def list_actors(
+    def list_actors[Actor](
         self, actor_type: type[Actor], *, timeout: Seconds | None = None
     ) -> AsyncIterator[ListedActor[Actor]]:
         """Yields the id and state of each stored actor of a class, with the rules and errors of `Cluster.list_actors`.
@@ -804,12 +805,12 @@ class AsyncCluster:
         """The callers of a message that the running code sends. Only the handler of an attached process has any."""
         return None
 
-    async def _read(
+    async def _read[Request, Response](
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
     ) -> Response:
         return await self._calls.call(method, request, "read", timeout)
 
-    async def _write(
+    async def _write[Response](
         self, write: Write[Response], fence: Fence | None, direct_write: bool, timeout: Seconds | None
     ) -> Response:
         if fence is None and write.has_ephemeral_key:

@@ -54,7 +54,7 @@ class ClosingClient:
 
 
 _open_clients: set[ClosingClient] = set()
-_exit: "_ProcessExit | None" = None
+_exit: _ProcessExit | None = None
 """None until a signal arrives for which the program has no handler of its own."""
 _hides_interruptions = False
 """True from a signal until the program shows by a new client that it continues."""

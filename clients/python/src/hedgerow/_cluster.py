@@ -7,11 +7,10 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Generic, Self, TypeVar, cast
+from typing import Any, Self, cast
 from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
-from ._actors.decorators import Actor
 from ._actors.handles import ActorHandle
 from ._actors.listing import ListedActor, listed_actors
 from ._arguments import Seconds, check_type, texts_of
@@ -36,7 +35,7 @@ from ._spill.store import SpillStore
 from ._tasks import Background
 from ._transport.connection import File, Method, Token
 from ._transport.pages import history_request, pages
-from ._transport.service import Request, Response, Service
+from ._transport.service import Service
 from ._types import (
     Batch,
     Entry,
@@ -58,10 +57,7 @@ from ._types import (
 from ._updates import Update
 from ._watches.async_watch import AsyncWatch
 from ._watches.mirror import Mirror
-from ._watches.resumed_stream import Item
 from ._writes import Write, build_delete, build_delete_prefix, build_put, build_transaction
-
-_Argument = TypeVar("_Argument")
 
 
 def connect(
@@ -75,7 +71,7 @@ def connect(
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
     close_on_signal: bool = False,
-) -> "Cluster":
+) -> Cluster:
     """Returns a client that all threads of the process can share. The first call makes the connection.
 
     A wrong argument raises `TypeError` or `ValueError`, here and in each call.
@@ -126,7 +122,7 @@ def _for_threads(lost: asyncio.Event) -> threading.Event:
     return cast(Signal, lost).for_threads
 
 
-class Watch(Generic[Item]):
+class Watch[Item]:
     """An iterator that ends with `close`, its `with` block, or its `until`."""
 
     def __init__(self, loop: LoopThread, watch: AsyncWatch[Item]) -> None:
@@ -635,7 +631,7 @@ class Cluster:
         """
         return self._loop.run(self._async.send_to_owner(key, data, timeout=timeout, id=id, id_ttl=id_ttl))
 
-    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
+    def actor[Actor](self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
         """Returns the handle of one actor, whose key is the class's prefix and `id`. It sends nothing.
 
         Example:
@@ -647,7 +643,9 @@ class Cluster:
         """
         return ActorHandle(self, lambda watch: Watch(self._loop, watch), actor_type, id, timeout)
 
-    def list_actors(self, actor_type: type[Actor], *, timeout: Seconds | None = None) -> Iterator[ListedActor[Actor]]:
+    def list_actors[Actor](
+        self, actor_type: type[Actor], *, timeout: Seconds | None = None
+    ) -> Iterator[ListedActor[Actor]]:
         """Yields the id and state of each stored actor of a class once, in the order of the keys. It runs no step.
 
         It reads a page when the loop needs it, and `timeout` applies to each page. All pages are of one moment, but a
@@ -878,12 +876,12 @@ class Cluster:
         else:
             self._close()
 
-    def _read(
+    def _read[Request, Response](
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: Seconds | None
     ) -> Response:
         return self._calls.call_blocking(method, request, "read", timeout, self._loop)
 
-    def _write(
+    def _write[Response](
         self, write: Write[Response], fence: Fence | None, direct_write: bool, timeout: Seconds | None
     ) -> Response:
         if fence is None and write.has_ephemeral_key:  # the loop holds the lock of the client's ephemeral keys
@@ -896,18 +894,18 @@ class Cluster:
                 self._loop.run_function(partial(self._async._invalidate, fence))
             raise
 
-    def _start_stream(self, method: str, start: Callable[[], Inbox[Item]]) -> Stream[Item]:
+    def _start_stream[Item](self, method: str, start: Callable[[], Inbox[Item]]) -> Stream[Item]:
         """The loop creates the iterator, so a KeyboardInterrupt cannot leave a stream without its owner."""
         return self._loop.run_function(lambda: owning_stream(self._loop, start(), method))
 
-    def _on_thread(
-        self, name: str, function: Callable[[_Argument], object]
-    ) -> Callable[[_Argument], Coroutine[Any, Any, None]]:
+    def _on_thread[Argument](
+        self, name: str, function: Callable[[Argument], object]
+    ) -> Callable[[Argument], Coroutine[Any, Any, None]]:
         """Checks a program's blocking function. Returns an async function that runs it on a thread."""
         check_blocking(**{name: function})
         start, function = self._new_work_starter(), self._marking_worker()(function)
 
-        async def call(argument: _Argument) -> None:
+        async def call(argument: Argument) -> None:
             await call_in_thread(start, partial(function, argument))
 
         return call

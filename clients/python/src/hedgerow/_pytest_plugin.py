@@ -16,7 +16,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture
-def hedgerow_node(request: pytest.FixtureRequest) -> Iterator["Node"]:
+def hedgerow_node(request: pytest.FixtureRequest) -> Iterator[Node]:
     """A real Hedgerow node for this test, as a `hedgerow.testing.Node`.
 
     `@pytest.mark.hedgerow(...)` takes the options of `hedgerow.testing.start_node`.
@@ -29,7 +29,7 @@ def hedgerow_node(request: pytest.FixtureRequest) -> Iterator["Node"]:
 
 
 @pytest.fixture
-def hedgerow_worker(transactional_db: None) -> Iterator["Node"]:
+def hedgerow_worker(transactional_db: None) -> Iterator[Node]:
     """With pytest-django: a real node on the test database, while the project's worker runs in this process."""
     from .django.testing import _node_with_worker
 

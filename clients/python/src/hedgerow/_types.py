@@ -2,22 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+import threading
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+from typing import Protocol
 
 from ._arguments import Seconds
 from ._errors import ErrorCode, HedgerowError
-
-if TYPE_CHECKING:
-    import asyncio
-    import threading
-
-    import typing_extensions
-
-    Event = typing_extensions.TypeVar("Event", threading.Event, asyncio.Event, default=threading.Event)
-else:
-    Event = TypeVar("Event")
 
 
 class Fence(Protocol):
@@ -30,7 +22,7 @@ class Fence(Protocol):
 
 
 @dataclass(frozen=True)
-class Held(Generic[Event]):
+class Held[Event: threading.Event | asyncio.Event = threading.Event]:
     """A held lock. In asyncio its type is `Held[asyncio.Event]`."""
 
     name: str
@@ -41,7 +33,7 @@ class Held(Generic[Event]):
 
 
 @dataclass(frozen=True)
-class Run(Held[Event]):
+class Run[Event: threading.Event | asyncio.Event = threading.Event](Held[Event]):
     """An attempt of a scheduled job. `lost` is also set after the job's timeout, and when the client closes."""
 
     time: datetime
@@ -51,7 +43,7 @@ class Run(Held[Event]):
 
 
 @dataclass(frozen=True)
-class Permit(Generic[Event]):
+class Permit[Event: threading.Event | asyncio.Event = threading.Event]:
     """A held permit of a semaphore."""
 
     semaphore: str

@@ -34,14 +34,14 @@ _enclosing = ContextVar[tuple["Update", ...]]("hedgerow_updates", default=())
 class Updates:
     """The updates of one client, which take turns for each key."""
 
-    def __init__(self, cluster: "AsyncCluster", calls: Calls) -> None:
+    def __init__(self, cluster: AsyncCluster, calls: Calls) -> None:
         self.cluster = cluster
         self.calls = calls
         self.pacer = UpdatePacer()
         self._turns = weakref.WeakValueDictionary[str, asyncio.Lock]()
 
     @asynccontextmanager
-    async def turn(self, update: "Update") -> AsyncIterator[None]:
+    async def turn(self, update: Update) -> AsyncIterator[None]:
         """Holds the turn of the update's key during the block."""
         turn = self._turns.setdefault(update.key, asyncio.Lock())
         try:

@@ -5,7 +5,7 @@ import os
 from collections.abc import Awaitable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from protobuf.wkt import Duration
 
@@ -17,16 +17,14 @@ from ._transport.retry_rules import Idempotency
 from ._transport.service import Service
 from ._types import Fence, Value
 
-_Response_co = TypeVar("_Response_co", covariant=True)
-
 _write_numbers = itertools.count()
 
 
 @dataclass(slots=True)
-class Write(Generic[_Response_co]):
+class Write[Response]:
     """A request with its method."""
 
-    method: Method[Any, Awaitable[_Response_co]]
+    method: Method[Any, Awaitable[Response]]
     request: pb.PutRequest | pb.TransactRequest | pb.DeleteRequest | pb.PurgeRequest
 
     @property

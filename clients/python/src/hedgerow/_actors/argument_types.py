@@ -1,13 +1,9 @@
 """The decorator for the types of arguments."""
 
-from typing import TypeVar
-
 from .._states.alterations import IGNORES_UNKNOWN_FIELDS
 
-_Class = TypeVar("_Class", bound=type)
 
-
-def ignore_unknown_fields(kind: _Class, /) -> _Class:
+def ignore_unknown_fields[Class: type](kind: Class, /) -> Class:
     """Lets an argument of this class have fields that the class lacks. The method does not get them.
 
     Without it, such a call fails with `invalid_argument`, unless each unknown field is null. It takes a dataclass, a

@@ -7,42 +7,34 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, Concatenate, ParamSpec, Protocol, Self, TypeAlias, TypeVar, overload
+from typing import Any, Concatenate, Protocol, Self, overload
 
 from .._arguments import Seconds, check_text
 from .._states.step import Step
 from .._states.versions import Migrate
 from .declaration import METHOD_NAME, ActorOptions, declare
 
-Actor = TypeVar("Actor")
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
-_Actor_contra = TypeVar("_Actor_contra", contravariant=True)
-_Returned_co = TypeVar("_Returned_co", covariant=True)
 
-
-class Method(Protocol[_Actor_contra, Arguments, _Returned_co]):
+class Method[Actor, **Arguments, Returned](Protocol):
     """The type of a function with `@hedgerow.method`. At run time it is that function.
 
     Its type parameters are the actor's class, the function's parameters after `self` and `step`, and its return type.
     """
 
     @overload
-    def _sender_result(self: Method[Any, ..., Awaitable[Result]]) -> Result: ...
+    def _sender_result[Result](self: Method[Any, ..., Awaitable[Result]]) -> Result: ...
     @overload
-    def _sender_result(self) -> _Returned_co: ...
+    def _sender_result(self) -> Returned: ...
     def __call__(
-        self, actor: _Actor_contra, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
-    ) -> _Returned_co: ...
+        self, actor: Actor, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+    ) -> Returned: ...
     @overload
     def __get__(self, actor: None, owner: type, /) -> Self: ...
     @overload
-    def __get__(
-        self, actor: _Actor_contra, owner: type, /
-    ) -> Callable[Concatenate[Step[Any], Arguments], _Returned_co]: ...
+    def __get__(self, actor: Actor, owner: type, /) -> Callable[Concatenate[Step[Any], Arguments], Returned]: ...
 
 
-class CalledMethod(Protocol[_Actor_contra, Arguments, _Returned_co]):
+class CalledMethod[Actor, **Arguments, Returned](Protocol):
     """The type of the method that a caller passes to an actor handle's `call`, whether the method is plain or async.
 
     `_sender_result` exists only for type checkers. It gives them the type of the result, awaited if the method is
@@ -50,21 +42,25 @@ class CalledMethod(Protocol[_Actor_contra, Arguments, _Returned_co]):
     lose the result's type for each method whose signature has `Any`.
     """
 
-    def _sender_result(self) -> _Returned_co: ...
+    def _sender_result(self) -> Returned: ...
     def __call__(
-        self, actor: _Actor_contra, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        self, actor: Actor, step: Step[Any], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> object: ...
 
 
-_Function: TypeAlias = Callable[Concatenate[Actor, Step[Any], Arguments], Result]
+type _Function[Actor, **Arguments, Result] = Callable[Concatenate[Actor, Step[Any], Arguments], Result]
 
 
 class _MethodDecorator(Protocol):
-    def __call__(self, function: _Function[Actor, Arguments, Result], /) -> Method[Actor, Arguments, Result]: ...
+    def __call__[Actor, **Arguments, Result](
+        self, function: _Function[Actor, Arguments, Result], /
+    ) -> Method[Actor, Arguments, Result]: ...
 
 
 @overload
-def method(function: _Function[Actor, Arguments, Result], /) -> Method[Actor, Arguments, Result]: ...
+def method[Actor, **Arguments, Result](
+    function: _Function[Actor, Arguments, Result], /
+) -> Method[Actor, Arguments, Result]: ...
 @overload
 def method(*, name: str) -> _MethodDecorator: ...
 def method(function: object = None, /, *, name: str | None = None) -> object:
@@ -97,7 +93,7 @@ def method(function: object = None, /, *, name: str | None = None) -> object:
     return mark if function is None else mark(function)
 
 
-def actor(
+def actor[Actor](
     prefix: str,
     *,
     version: int = 1,

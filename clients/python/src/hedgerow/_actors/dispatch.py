@@ -56,7 +56,7 @@ class MethodDispatcher:
             call = parse_tree(text)
         except MisfitError as misfit:
             raise invalid_call_error(misfit, "an argument") from None
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             call = None
         name, args = (call.get("method"), call.get("args", [])) if type(call) is dict else (None, None)
         if type(name) is not str or type(args) is not list:

@@ -10,13 +10,13 @@ import copy
 import threading
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, cast
+from typing import TYPE_CHECKING, Any, Self, cast
 
 from .._arguments import Seconds, check_text, seconds_of
 from .._types import Entry
 from .._watches.async_watch import AsyncWatch
 from .declaration import declaration_of
-from .decorators import Actor, Arguments, CalledMethod, Result
+from .decorators import CalledMethod
 from .dispatch import translating_refusals
 from .state_watch import StateWatch
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .._cluster import Cluster, Watch
 
 
-class _Handle(Generic[Actor]):
+class _Handle[Actor]:
     def __init__(self, actor_type: type[Actor], id: str, timeout: Seconds | None) -> None:
         self._actor = declaration_of(actor_type)
         self._timeout = None if timeout is None else seconds_of("timeout", timeout)
@@ -64,7 +64,7 @@ class _Handle(Generic[Actor]):
         return AsyncWatch(lambda streams: StateWatch(streams, key, decode), cluster._streams, until)
 
 
-class ActorHandle(_Handle[Actor]):
+class ActorHandle[Actor](_Handle[Actor]):
     """One actor, as `Cluster.actor` returns it. It holds no resource, and threads can share it."""
 
     def __init__(
@@ -79,7 +79,7 @@ class ActorHandle(_Handle[Actor]):
         self._cluster = cluster
         self._start_watch = start_watch
 
-    def call(
+    def call[**Arguments, Result](
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method on the key's owner, at most once. Returns its result after the state is stored.
@@ -129,14 +129,14 @@ class ActorHandle(_Handle[Actor]):
         return self._start_watch(self._watch(self._cluster._async, until))
 
 
-class AsyncActorHandle(_Handle[Actor]):
+class AsyncActorHandle[Actor](_Handle[Actor]):
     """One actor, as `AsyncCluster.actor` returns it. `ActorHandle` has the rules and errors of its calls."""
 
     def __init__(self, cluster: AsyncCluster, actor_type: type[Actor], id: str, timeout: Seconds | None) -> None:
         super().__init__(actor_type, id, timeout)
         self._cluster = cluster
 
-    async def call(
+    async def call[**Arguments, Result](
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method on the key's owner, at most once. Returns its result after the state is stored.

@@ -30,7 +30,7 @@ class Cursor(Protocol):
     def fetchone(self) -> Sequence[Any] | None: ...
 
 
-def find_inbox_problem(cluster: "Cluster", cursor: Cursor, schema: str, prefixes: Sequence[str]) -> str | None:
+def find_inbox_problem(cluster: Cluster, cursor: Cursor, schema: str, prefixes: Sequence[str]) -> str | None:
     """Returns a problem with its fix if the nodes would not run the calls that this connection queues.
 
     A prefix without a function is no problem while another has one, since not all actors get queued calls.

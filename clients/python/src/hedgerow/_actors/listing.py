@@ -3,20 +3,19 @@
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Generic, NamedTuple
+from typing import Any, NamedTuple
 
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._transport.pages import async_pages, pages
 from .declaration import ActorDeclaration
-from .decorators import Actor
 
 _MAX_NAMED_KEYS = 20
 """Maximum unreadable keys that a list remembers, and names in its error. It only counts further ones."""
 
 
-class ListedActor(NamedTuple, Generic[Actor]):
+class ListedActor[Actor](NamedTuple):
     """One actor of `list_actors`."""
 
     id: str

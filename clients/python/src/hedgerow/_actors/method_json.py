@@ -147,5 +147,5 @@ def _parse_reply(reply: bytes) -> tuple[object, UnsetFields | None]:
     try:
         tree, rest = parse_first_tree(reply.decode()) if reply else (None, "")
         return tree, parse_unset_fields(parse_tree(rest)) if rest else None
-    except (ValueError, MisfitError):
+    except ValueError, MisfitError:
         raise MisfitError("is no JSON") from None

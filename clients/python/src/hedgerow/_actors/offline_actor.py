@@ -5,18 +5,18 @@ import copy
 import inspect
 import math
 from datetime import UTC, datetime
-from typing import Any, Generic, Self, cast
+from typing import Any, Self, cast
 
 from .._arguments import Seconds
 from .._states.named_alarms import Alarm
 from .._states.offline_key import OfflineKey
 from .declaration import declaration_of
-from .decorators import Actor, Arguments, CalledMethod, Result
+from .decorators import CalledMethod
 from .dispatch import translating_refusals
 from .offline_calls import MAX_RECORDED_REPLY_BYTES, OfflineCalls, OfflineId, offline_id_of
 
 
-class OfflineActor(Generic[Actor]):
+class OfflineActor[Actor]:
     """Runs one actor without a node, through the same JSON and with the same errors as an `ActorHandle`.
 
     Its time stands still until the test moves it. `call`, `pass_time` and `ring_alarm` run async methods on a new event
@@ -142,7 +142,7 @@ class OfflineActor(Generic[Actor]):
         if inspect.isawaitable(passing := self._offline.pass_time(delay)):
             await passing
 
-    def call(
+    def call[**Arguments, Result](
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Runs a method, and stores its changes. As on a node, one attempt of each due alarm runs first.
@@ -159,7 +159,7 @@ class OfflineActor(Generic[Actor]):
         reply = self._send(declared.encode_call(args, kwargs, is_stable=bool(self._id)))
         return cast(Result, declared.decode_result(self.key, reply))
 
-    async def call_async(
+    async def call_async[**Arguments, Result](
         self, method: CalledMethod[Actor, Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """The same as `call`, on the running event loop.

@@ -9,7 +9,6 @@ from .._errors import HedgerowError
 from .._states.offline_alarms import AttemptBudget
 from .._states.offline_key import _MAX_DELAY
 from .declaration import declaration_of
-from .decorators import Actor
 from .offline_actor import OfflineActor
 
 
@@ -31,7 +30,7 @@ class OfflineCluster:
         self._actors: dict[str, OfflineActor[Any]] = {}
         self._time = time or datetime.now(UTC).replace(microsecond=0)
 
-    def actor(self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> OfflineActor[Actor]:
+    def actor[Actor](self, actor_type: type[Actor], id: str, *, timeout: Seconds | None = None) -> OfflineActor[Actor]:
         """Returns one actor, as `Cluster.actor` does. Raises `no_handler` unless a given class has its prefix.
 
         Example:

@@ -4,7 +4,7 @@ import re
 from typing import NamedTuple
 
 from .declaration import declaration_of
-from .decorators import Actor, Arguments, CalledMethod, Result
+from .decorators import CalledMethod
 
 # Words of a-z and digits, each followed by `_` or `/`. With single separators, no two such prefixes get one name.
 _PLAIN_PREFIX = re.compile(r"(?:[a-z0-9]+[_/])*[a-z0-9]+/")
@@ -21,7 +21,7 @@ class QueuedCall(NamedTuple):
     """The method and its arguments, as JSON."""
 
 
-def queued_call(
+def queued_call[Actor, **Arguments, Result](
     actor_type: type[Actor],
     id: str,
     method: CalledMethod[Actor, Arguments, Result],

@@ -54,7 +54,7 @@ def attach_async(
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
     close_on_signal: bool = False,
-) -> "AsyncAttachedCluster":
+) -> AsyncAttachedCluster:
     """Returns a client for one event loop, which attaches at `async with` or `await`. It has the options of `attach`.
 
     Each handler is a task. It is canceled when its sender stops waiting, and half a second after the loss of its key or

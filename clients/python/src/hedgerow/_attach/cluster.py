@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from .._arguments import Seconds, check_callable, check_count, check_type
 from .._batches.iterators import Stream
@@ -35,7 +35,7 @@ from .step_handlers import StepHandler, step_handlers_of, with_thread_limit
 from .thread_pool import ThreadPool
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owned, OwnedChange, StreamContext, Term
 
-HandlerContext: TypeAlias = Callable[[], AbstractContextManager[object]]
+type HandlerContext = Callable[[], AbstractContextManager[object]]
 
 _HANDLER_START_DELAY = 0.05
 """Seconds from the return of `attach` to the first handler, in which the program stores the client in its variable."""
@@ -64,7 +64,7 @@ def attach(
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
     close_on_signal: bool = False,
-) -> "AttachedCluster":
+) -> AttachedCluster:
     """Attaches this process to a node with `--attach`, and returns a client that leads and owns keys in its place.
 
     At nodes with `--workers` the process is a worker, which runs only `actors` and `key_states`. Other handlers, and

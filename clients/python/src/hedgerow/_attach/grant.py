@@ -62,7 +62,7 @@ class Grant:
         name: str,
         token: str,
         lease: Lease,
-        on_unused: Callable[["Grant"], None],
+        on_unused: Callable[[Grant], None],
         is_worker: bool = False,
     ) -> None:
         self.slot = slot

@@ -33,7 +33,7 @@ _MAX_WAIT_SHARE = 0.9
 _ALARM_WAIT_SHARE, _MIN_ALARM_WAIT = 0.1, 0.05
 """The part of its timeout for which an alarm or a queued call waits. Other keys' handlers must not time it out."""
 
-_current: contextvars.ContextVar["HandlerCall"] = contextvars.ContextVar("hedgerow_handler_call")
+_current: contextvars.ContextVar[HandlerCall] = contextvars.ContextVar("hedgerow_handler_call")
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class HandlerCall:
         delivery: pb.Delivery,
         handler: Handler,
         grant: Grant | None,
-        on_lost: Callable[["HandlerCall"], None],
+        on_lost: Callable[[HandlerCall], None],
     ) -> None:
         self.node = node
         self.attachment = attachment

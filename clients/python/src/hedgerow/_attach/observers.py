@@ -4,16 +4,13 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Generic, TypeVar
 
 from .._runtime.callbacks import Callback, log_failure
 from .._runtime.signal import Signal
 from .._tasks import Background, BackgroundGroup
 
-Value = TypeVar("Value")
 
-
-class _Observer(Generic[Value]):
+class _Observer[Value]:
     def __init__(self) -> None:
         self.pending: deque[tuple[Value, asyncio.Future[None]]] = deque()
         self.woken = asyncio.Event()
@@ -29,7 +26,7 @@ class _Observer(Generic[Value]):
             self.pending.popleft()[1].set_result(None)
 
 
-class Observers(Generic[Value]):
+class Observers[Value]:
     """Each observer gets the values in order, one at a time. With `latest_only`, a busy one skips outdated values."""
 
     def __init__(self, name: str, group: BackgroundGroup, *, latest_only: bool) -> None:

@@ -39,8 +39,8 @@ def xxh64(data: bytes) -> int:
 def _hash_stripes(data: bytes) -> int:
     lanes = [_PRIME_1 + _PRIME_2, _PRIME_2, 0, -_PRIME_1]
     for words in struct.iter_unpack("<4Q", data):
-        lanes = list(map(_round, lanes, words))
-    state = sum(map(_rotate, lanes, (1, 7, 12, 18)))
+        lanes = list(map(_round, lanes, words, strict=True))
+    state = sum(map(_rotate, lanes, (1, 7, 12, 18), strict=True))
     for lane in lanes:
         state = (state ^ _round(0, lane)) * _PRIME_1 + _PRIME_4
     return state

@@ -46,7 +46,7 @@ class SocketShortcut:
 
     async def watch(
         self, request: pb.WatchAttachmentRequest, first_timeout: float, idle_timeout: float
-    ) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
+    ) -> AsyncGenerator[pb.WatchAttachmentResponse]:
         """Ends without a response if the stream does not open. An open stream raises at its end."""
         address = self._connection.address
         try:

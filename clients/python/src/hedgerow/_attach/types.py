@@ -6,9 +6,9 @@ import asyncio
 import threading
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, overload
+from typing import TYPE_CHECKING, Any, overload
 
-from .._types import Event, Held
+from .._types import Held
 from .shards import shard_of
 
 if TYPE_CHECKING:
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Term(Held[Event]):
+class Term[Event: threading.Event | asyncio.Event = threading.Event](Held[Event]):
     """One term of this process as leader. Pass it to a write as `fence`."""
 
 
 @dataclass(frozen=True)
-class Owned(Held[Event]):
+class Owned[Event: threading.Event | asyncio.Event = threading.Event](Held[Event]):
     """This process's ownership of a key. Pass it to a write as `fence`. `name` is the lock of the key's shard."""
 
     key: str
@@ -44,7 +44,7 @@ class _NodeProperty:
 
 
 @dataclass(frozen=True)
-class Message(Generic[Event]):
+class Message[Event: threading.Event | asyncio.Event = threading.Event]:
     """The context of a message. In asyncio its type is `Message[asyncio.Event]`."""
 
     lost: Event
@@ -64,7 +64,7 @@ class Message(Generic[Event]):
 
 
 @dataclass(frozen=True)
-class LeaderMessage(Message[Event], Term[Event]):
+class LeaderMessage[Event: threading.Event | asyncio.Event = threading.Event](Message[Event], Term[Event]):
     """The context of a message to the leader. Pass it to a write as `fence`, which raises `fenced` after the term.
 
     Example:
@@ -74,12 +74,12 @@ class LeaderMessage(Message[Event], Term[Event]):
 
 
 @dataclass(frozen=True)
-class KeyMessage(Message[Event], Owned[Event]):
+class KeyMessage[Event: threading.Event | asyncio.Event = threading.Event](Message[Event], Owned[Event]):
     """The context of a message to the owner of a key. For work that outlasts the handler, call `node.owned(key)`."""
 
 
 @dataclass(frozen=True)
-class StreamContext(Generic[Event]):
+class StreamContext[Event: threading.Event | asyncio.Event = threading.Event]:
     """The context of a stream. In asyncio its type is `StreamContext[asyncio.Event]`."""
 
     lost: Event
@@ -97,7 +97,7 @@ class StreamContext(Generic[Event]):
 
 
 @dataclass(frozen=True)
-class LeaderStreamContext(StreamContext[Event], Term[Event]):
+class LeaderStreamContext[Event: threading.Event | asyncio.Event = threading.Event](StreamContext[Event], Term[Event]):
     """The context of a stream to the leader. Pass it to a write as `fence`, which raises `fenced` after the term.
 
     Example:

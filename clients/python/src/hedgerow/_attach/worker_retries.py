@@ -10,7 +10,6 @@ from .._runtime.clock import now
 from .._runtime.timers import wait_all
 from .._transport.calls import Calls
 from .._transport.retry_rules import is_transient
-from .._transport.service import Response
 
 SLOW_RESULT = 0.25
 """Seconds after which a worker sends its results or Detach again, beside the slow request. The keys wait meanwhile."""
@@ -74,7 +73,7 @@ class WorkerRetries:
         for call in calls:
             self._failing.pop(call, None)
 
-    async def race(
+    async def race[Response](
         self,
         delay: float,
         send: Callable[[], Awaitable[Response]],
@@ -110,7 +109,7 @@ class WorkerRetries:
                 outcome.exception()  # a canceled caller has not read it
 
 
-async def _is_done_in_time(outcome: asyncio.Future[Response], seconds: float) -> bool:
+async def _is_done_in_time[Response](outcome: asyncio.Future[Response], seconds: float) -> bool:
     """A busy process waits as long again."""
     while True:
         late_at = now() + seconds + _BUSY

@@ -31,7 +31,7 @@ def invalid_response_error(content: str) -> HedgerowError:
 
 def items_of(values: bytes, offsets: memoryview) -> Iterator[bytes]:
     """Copies each item when it is read. Unlike a generator, the iterator survives a KeyboardInterrupt."""
-    return map(values.__getitem__, map(slice, offsets, offsets[1:]))
+    return map(values.__getitem__, map(slice, offsets, offsets[1:], strict=False))
 
 
 class BatchBuffer:

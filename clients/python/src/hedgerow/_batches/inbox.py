@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .._errors import HedgerowError, closed_error
 from .._runtime.fork import ForkGuard
@@ -14,17 +14,15 @@ from .._runtime.signal import Signal, interrupted_by
 from .._runtime.wakeup import Wakeup
 from .._transport.calls import Calls
 
-Item = TypeVar("Item")
-
 
 @dataclass(eq=False, slots=True)
-class _Batch(Generic[Item]):
+class _Batch[Item]:
     items: Iterator[Item]
     start: int
     """Bytes of all earlier batches."""
 
 
-class Inbox(Generic[Item]):
+class Inbox[Item]:
     """The loop adds whole batches, and any thread takes single items. Other methods belong to the loop.
 
     A batch stays until its last item was taken, and a wait takes nothing. So an interrupted read loses no item.
@@ -125,7 +123,7 @@ class Inbox(Generic[Item]):
         self.end()
 
 
-def start_inbox(calls: Calls, fill: Callable[[Inbox[Item]], Coroutine[Any, Any, None]]) -> Inbox[Item]:
+def start_inbox[Item](calls: Calls, fill: Callable[[Inbox[Item]], Coroutine[Any, Any, None]]) -> Inbox[Item]:
     """Returns an inbox that a task fills. A closing client stops it, and waits for the task's last calls."""
     inbox = Inbox[Item]()
     calls.closing.raise_if_set()

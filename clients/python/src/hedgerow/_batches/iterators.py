@@ -3,7 +3,7 @@
 import weakref
 from contextlib import suppress
 from functools import partial
-from typing import Any, Generic, Self
+from typing import Any, Self
 
 from .._errors import HedgerowError
 from .._log import logger
@@ -11,10 +11,10 @@ from .._runtime.clock import now
 from .._runtime.loop_thread import LoopThread
 from .._runtime.time_slice import TimeSlice
 from .._runtime.wakeup import call_on_loop
-from .inbox import Inbox, Item
+from .inbox import Inbox
 
 
-class Stream(Generic[Item]):
+class Stream[Item]:
     """An iterator over replies, messages or records, which arrive in the background.
 
     It ends without an error only after the last item. `close`, the end of its `with` block, or dropping the iterator
@@ -49,7 +49,7 @@ class Stream(Generic[Item]):
                 self._loop.run_function(partial(_cancel, self._inbox))
 
 
-class AsyncStream(Generic[Item]):
+class AsyncStream[Item]:
     """The `Stream` of asyncio, for `async for` and `async with`. A canceled read, as by `wait_for`, loses nothing."""
 
     def __init__(self, inbox: Inbox[Item]) -> None:
@@ -85,13 +85,13 @@ class AsyncStream(Generic[Item]):
         await self.close()
 
 
-def owning_stream(loop: LoopThread, inbox: Inbox[Item], sender: str | None = None) -> Stream[Item]:
+def owning_stream[Item](loop: LoopThread, inbox: Inbox[Item], sender: str | None = None) -> Stream[Item]:
     """Returns an iterator that cancels its source when it is dropped. `sender` names the method that sends messages."""
     _cancel_when_dropped(stream := Stream(loop, inbox), inbox, sender)
     return stream
 
 
-def owning_async_stream(inbox: Inbox[Item], sender: str | None = None) -> AsyncStream[Item]:
+def owning_async_stream[Item](inbox: Inbox[Item], sender: str | None = None) -> AsyncStream[Item]:
     """The same for asyncio."""
     _cancel_when_dropped(stream := AsyncStream(inbox), inbox, sender)
     return stream

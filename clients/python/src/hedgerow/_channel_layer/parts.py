@@ -42,7 +42,7 @@ def read_part(data: bytes) -> Part | None:
     header, _, body = data.partition(b"\n")
     try:
         fields = json.loads(header.decode())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     match fields:
         case [version, str(sender), int(position), int(total), method, str(group), str(channel)]:

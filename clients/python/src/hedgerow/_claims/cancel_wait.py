@@ -7,13 +7,13 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.timers import result_within
 from .._transport.calls import Calls
-from .._transport.service import Response, Service
+from .._transport.service import Service
 
 CANCELED_OPEN = 1
 """Maximum seconds for which a canceled request stays open. A grant may be on its way, and must be released."""
 
 
-async def cancel_wait(calls: Calls, wait_id: str, request: asyncio.Task[Response]) -> Response:
+async def cancel_wait[Response](calls: Calls, wait_id: str, request: asyncio.Task[Response]) -> Response:
     """Asks the node to respond to `request` at once, and returns that response. Raises its error, or TimeoutError."""
 
     async def send() -> None:

@@ -72,7 +72,7 @@ class Grant:
 class Claim:
     """A grant that is renewed until it is released or lost. Each lease counts from when its request was sent."""
 
-    def __init__(self, what: str, grant: Grant, sent_at: float, renewer: "Renewer") -> None:
+    def __init__(self, what: str, grant: Grant, sent_at: float, renewer: Renewer) -> None:
         self.id = grant.id
         self.grant = grant
         self.lost = Signal(self._expiry, [self._expiry])

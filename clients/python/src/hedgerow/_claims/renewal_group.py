@@ -45,7 +45,7 @@ class RenewalRequest:
 class RenewalGroup:
     """The claims that one request renews. Without `shared`, the group has one claim, which makes its own calls."""
 
-    def __init__(self, renewer: "Renewer", kind: "ClaimKind", shared: SharedRenewals | None = None) -> None:
+    def __init__(self, renewer: Renewer, kind: ClaimKind, shared: SharedRenewals | None = None) -> None:
         self.members: dict[Claim, None] = {}
         self.kind = kind
         self._renewer = renewer

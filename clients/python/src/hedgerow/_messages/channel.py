@@ -4,12 +4,11 @@ import itertools
 import logging
 import math
 from collections.abc import AsyncGenerator, AsyncIterable, Awaitable, Callable, Generator, Iterable, Iterator
-from typing import Generic
 from weakref import WeakKeyDictionary
 
 from .._arguments import bytes_of
 from .._batches.byte_batch import BatchBuffer, items_of, offsets_of
-from .._batches.inbox import Inbox, Item
+from .._batches.inbox import Inbox
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import WARNING_INTERVAL, logger
@@ -19,7 +18,7 @@ from .._runtime.time_slice import TimeSlice
 from .._runtime.wakeup import Wakeup
 from .._transport.calls import Calls
 from .._transport.connection import Method
-from .._transport.service import Request, Response, Service
+from .._transport.service import Service
 from .idle_streams import NODE_WAIT, idle_streams_of, poll_timeout_of
 
 Messages = Iterable[bytes | str]
@@ -47,7 +46,7 @@ def messages_of(part: pb.StreamPart) -> Iterator[bytes]:
     return items_of(batch.values, offsets_of(batch))
 
 
-class Channel(Generic[Item]):
+class Channel[Item]:
     """Sends the program's messages in batches, and puts those of the other side into `inbox`.
 
     `send_all_blocking` runs on a program's thread, and all else on the loop.
@@ -237,7 +236,9 @@ class Channel(Generic[Item]):
                     raise HedgerowError("too_large", "over 16 MiB of replies are unread: read them while you send")
         return not buffer.is_closed
 
-    async def _call(self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0) -> Response:
+    async def _call[Request, Response](
+        self, method: Method[Request, Awaitable[Response]], request: Request, spent: float = 0
+    ) -> Response:
         try:
             return await self._calls.call(method, request, "read", poll_timeout_of(self._calls, spent), NODE_WAIT)
         except HedgerowError as error:
@@ -251,7 +252,7 @@ def _stream_error(error: HedgerowError) -> HedgerowError:
     return HedgerowError("outcome_unknown", f"the stream was cut ({error.message}): check which messages took effect")
 
 
-async def _async_generator_of(messages: Messages) -> AsyncGenerator[bytes | str, None]:
+async def _async_generator_of(messages: Messages) -> AsyncGenerator[bytes | str]:
     try:
         for message in messages:
             yield message

@@ -12,7 +12,7 @@ from typing import Any, cast
 from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_items, check_type, seconds_of, texts_of
-from .._batches.inbox import Inbox, Item, start_inbox
+from .._batches.inbox import Inbox, start_inbox
 from .._errors import ErrorCode, HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.loop_thread import LoopThread
@@ -95,7 +95,7 @@ def start_member_stream(
     return start_inbox(calls, partial(_carry, calls, request, feeder, _replies_of, seconds, until_of(until)))
 
 
-async def _carry(
+async def _carry[Item](
     calls: Calls,
     request: pb.OpenStreamRequest,
     feeder: Feeder,

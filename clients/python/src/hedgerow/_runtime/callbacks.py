@@ -7,7 +7,6 @@ import inspect
 import threading
 from collections.abc import Callable
 from contextlib import suppress
-from typing import ParamSpec, TypeVar
 
 from .._errors import HedgerowError, closed_error
 from .._log import logger
@@ -17,8 +16,6 @@ from .timers import wait_all
 WORK_CLOSE_TIMEOUT = 5
 """Seconds that a closing client waits for the program's work. Docker kills a container after 10."""
 
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
 
 _BLOCKING_WARNING_AFTER = 1
 """Seconds for which a plain function may block the loop without a warning. Two can cost a process its grants."""
@@ -26,9 +23,9 @@ _INTERRUPTION_CODES = ("canceled", "stopped", "claim_lost", "fenced", "outcome_u
 """Codes of calls that fail because their task was stopped, or its lock was lost."""
 
 
-async def to_thread(
-    function: Callable[_Arguments, _Result], /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
-) -> _Result:
+async def to_thread[**Arguments, Result](
+    function: Callable[Arguments, Result], /, *args: Arguments.args, **kwargs: Arguments.kwargs
+) -> Result:
     """Runs a blocking function on a thread, as `asyncio.to_thread` does. But a cancellation waits for the thread's end.
 
     So a task, job or block keeps its lock while the thread runs, and a handler its key's turn. A closing client waits
@@ -43,7 +40,7 @@ async def to_thread(
         raise TypeError("function is an async function: await it, without hedgerow.to_thread")
     start, cancellation = concurrent.futures.Future[None](), threading.Event()
 
-    def call() -> _Result:
+    def call() -> Result:
         if not start.set_running_or_notify_cancel():
             raise concurrent.futures.CancelledError
         try:
@@ -73,7 +70,7 @@ def is_async(function: Callable[..., object]) -> bool:
     return any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function), type(function).__call__)))
 
 
-def with_blocking_warning(what: str, function: Callable[_Arguments, object]) -> Callable[_Arguments, object]:
+def with_blocking_warning[**Arguments](what: str, function: Callable[Arguments, object]) -> Callable[Arguments, object]:
     """Warns once if a plain function blocks the loop. A thread logs it, since the function may never return."""
     has_warned = False
 
@@ -83,7 +80,7 @@ def with_blocking_warning(what: str, function: Callable[_Arguments, object]) -> 
         fix = "use async def, and await hedgerow.to_thread(...) for its blocking work"
         logger.warning("%s is a plain function that blocks the event loop, so no lease is renewed: %s", what, fix)
 
-    def call(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> object:
+    def call(*args: Arguments.args, **kwargs: Arguments.kwargs) -> object:
         if has_warned:
             return function(*args, **kwargs)
         watchdog = threading.Timer(_BLOCKING_WARNING_AFTER, warn)
@@ -128,7 +125,7 @@ class Callback:
         try:
             if not self._stop.is_set() and inspect.isawaitable(result := function()):
                 await result
-        except (KeyboardInterrupt, SystemExit):  # they end the loop, as in any task of asyncio
+        except KeyboardInterrupt, SystemExit:  # they end the loop, as in any task of asyncio
             raise
         except BaseException as error:
             return None if isinstance(error, asyncio.CancelledError) and self._stop.is_set() else error

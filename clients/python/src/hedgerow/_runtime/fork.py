@@ -2,10 +2,8 @@
 
 import os
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
-
-_Client = TypeVar("_Client")
 
 _first_caller: int | None = None
 _restarts = WeakKeyDictionary[Any, Callable[[Any], None]]()
@@ -24,7 +22,7 @@ class ForkGuard:
         self._pid: int | None = None
 
     @classmethod
-    def of_this_process(cls) -> "ForkGuard":
+    def of_this_process(cls) -> ForkGuard:
         (guard := cls()).check()
         return guard
 
@@ -48,7 +46,7 @@ def is_forked() -> bool:
     return _first_caller is not None and _first_caller != os.getpid()
 
 
-def restart_after_fork(client: _Client, restart: Callable[[_Client], None]) -> None:
+def restart_after_fork[Client](client: Client, restart: Callable[[Client], None]) -> None:
     """Each forked child calls `restart` with the client, before it has other threads. It must only replace state."""
     _restarts[client] = restart
 

@@ -2,21 +2,18 @@
 
 import sys
 from collections.abc import Iterator
-from typing import TypeVar
 
 from .threads import native_lock
-
-Item = TypeVar("Item")
 
 IS_FREE_THREADED = "free-threading" in sys.version
 
 
-def shared_iterator(items: Iterator[Item]) -> Iterator[Item]:
+def shared_iterator[Item](items: Iterator[Item]) -> Iterator[Item]:
     """Lets threads share an iterator that is written in C, such as a `map` of two others."""
     return _LockedIterator(items) if IS_FREE_THREADED else items
 
 
-class _LockedIterator(Iterator[Item]):
+class _LockedIterator[Item](Iterator[Item]):
     def __init__(self, items: Iterator[Item]) -> None:
         self._items = items
         self._lock = native_lock(reentrant=True)  # a signal handler may read

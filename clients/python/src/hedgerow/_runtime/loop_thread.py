@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 from .._arguments import check_callable
 from .._errors import HedgerowError, closed_error, message_of
@@ -15,8 +15,6 @@ from .fork import ForkGuard, is_forked
 from .program_exit import ends_program
 from .program_work import running_job
 from .threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
-
-Result = TypeVar("Result")
 
 _MAX_POLLS_PER_SECOND = 100
 """Of all threads that wait for one client, such as those of a thousand idle streams."""
@@ -66,7 +64,7 @@ class LoopThread:
         """Whether the thread runs in a parent of this process."""
         return self._fork_guard.is_inherited
 
-    def run(self, call: Coroutine[Any, Any, Result]) -> Result:
+    def run[Result](self, call: Coroutine[Any, Any, Result]) -> Result:
         """Waits for the result. A KeyboardInterrupt cancels the call.
 
         A signal handler may interrupt it and close the client, so it uses no `concurrent.futures.Future`, which locks.
@@ -100,7 +98,7 @@ class LoopThread:
             raise closed_error()
         return tasks[0].result()
 
-    def run_function(self, function: Callable[[], Result]) -> Result:
+    def run_function[Result](self, function: Callable[[], Result]) -> Result:
         """Calls a plain function on the loop, and waits for the result."""
 
         async def call() -> Result:
@@ -117,7 +115,7 @@ class LoopThread:
         return None if is_forked() or self._is_own_thread() or has_greenlets() else self._loop
 
     @contextmanager
-    def enter(self, manager: AbstractAsyncContextManager[Result]) -> Iterator[Result]:
+    def enter[Result](self, manager: AbstractAsyncContextManager[Result]) -> Iterator[Result]:
         entered: list[Result] = []
 
         async def begin() -> None:

@@ -2,27 +2,24 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from .fork import ForkGuard
 
-_State = TypeVar("_State")
 
-
-class PerLoop(Generic[_State]):
+class PerLoop[State]:
     """Creates the state at its first use on a loop. Some programs use one client in several calls of `asyncio.run`."""
 
-    def __init__(self, create: Callable[[], _State]) -> None:
+    def __init__(self, create: Callable[[], State]) -> None:
         self._create = create
         self._fork_guard = ForkGuard()
-        self._states: dict[asyncio.AbstractEventLoop, _State] = {}
+        self._states: dict[asyncio.AbstractEventLoop, State] = {}
 
-    def get(self) -> _State:
+    def get(self) -> State:
         """Returns the state of the running loop. Raises in a forked child, which must not use its parent's state."""
         self._fork_guard.check()
         return self.of(asyncio.get_running_loop())
 
-    def of(self, loop: asyncio.AbstractEventLoop) -> _State:
+    def of(self, loop: asyncio.AbstractEventLoop) -> State:
         """The same without the check for a fork, which costs a system call."""
         if loop not in self._states:
             for closed in [each for each in list(self._states) if each.is_closed()]:

@@ -4,11 +4,9 @@ import asyncio
 import weakref
 from collections.abc import Callable
 from contextvars import Context, ContextVar, copy_context
-from typing import Any, TypeVar
+from typing import Any
 
 from .program_exit import is_in_signal_handler
-
-_Argument = TypeVar("_Argument")
 
 running_job = ContextVar[object]("running_job", default=None)
 """The `Run` of the job to which the running code belongs. A call that a thread passes to the loop keeps the value."""
@@ -39,10 +37,10 @@ class ProgramWork:
         if (task := asyncio.current_task()) is not None:
             self._tasks.add(task)
 
-    def marking(self, function: Callable[[_Argument], object]) -> Callable[[_Argument], object]:
+    def marking[Argument](self, function: Callable[[Argument], object]) -> Callable[[Argument], object]:
         """Returns a function that marks its task, and then calls `function`."""
 
-        def call(argument: _Argument) -> object:
+        def call(argument: Argument) -> object:
             self.add_caller()
             return function(argument)
 

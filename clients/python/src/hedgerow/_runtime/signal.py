@@ -46,7 +46,7 @@ class Signal(asyncio.Event):
         self._thread_waiters: set[Waiter] = set()
 
     @property
-    def for_threads(self) -> "ThreadSignal":
+    def for_threads(self) -> ThreadSignal:
         return ThreadSignal(self)
 
     @property

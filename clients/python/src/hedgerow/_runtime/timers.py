@@ -7,11 +7,9 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from types import BuiltinFunctionType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from .clock import now
-
-_Result = TypeVar("_Result")
 
 _MAX_EARLY = 0.05
 """Seconds by which a timer of the loop may be early, unless the loop's clock has jumped."""
@@ -107,7 +105,7 @@ async def wait_all(futures: Iterable[asyncio.Future[Any]], timeout: float | None
             timer.cancel()
 
 
-async def result_within(task: asyncio.Task[_Result], timeout: float) -> _Result:
+async def result_within[Result](task: asyncio.Task[Result], timeout: float) -> Result:
     """Like `asyncio.wait_for`: it cancels a late task, and raises TimeoutError."""
     try:
         await wait_all([task], timeout)

@@ -24,7 +24,7 @@ class _Waiter:
     schedule: pb.AcquireRunRequest
     due: asyncio.Event
     is_refused: bool = False
-    request: "_Request | None" = None
+    request: _Request | None = None
     """The request that names this schedule. None while the waiter is in `_unsent`."""
 
 

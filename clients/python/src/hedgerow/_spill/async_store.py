@@ -44,7 +44,7 @@ class AsyncSpillStore:
         """Maximum bytes of a record: 4 KiB to 8 MiB, depending on the store's limits."""
         return self._store.max_record_bytes
 
-    def writer(self) -> "AsyncSpillWriter":
+    def writer(self) -> AsyncSpillWriter:
         """Returns a new writer. The records of several writers interleave in batches.
 
         Example:
@@ -53,7 +53,7 @@ class AsyncSpillStore:
         """
         return AsyncSpillWriter(Appender(self._store))
 
-    def reader(self, *, start: int = 0) -> "AsyncSpillReader":
+    def reader(self, *, start: int = 0) -> AsyncSpillReader:
         """Returns a reader, which begins at the record with the index `start`. It sends nothing.
 
         Example:
@@ -163,7 +163,7 @@ class AsyncSpillReader:
         """
         return owning_async_stream(start_fetching(self._store, self._start, whole_batch))
 
-    def arrow_batches(self) -> "AsyncStream[pyarrow.RecordBatch]":
+    def arrow_batches(self) -> AsyncStream[pyarrow.RecordBatch]:
         """Yields each batch with one Binary column, `record`, without a copy. Needs the extra `hedgerow[arrow]`.
 
         Example:

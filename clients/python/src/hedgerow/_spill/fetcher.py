@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 
 from .._batches.byte_batch import invalid_response_error, offsets_of
-from .._batches.inbox import Inbox, Item, start_inbox
+from .._batches.inbox import Inbox, start_inbox
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.retry_rules import lacks_route
@@ -11,7 +11,7 @@ from .._transport.service import Service
 from .remote_store import RemoteStore
 from .types import SpillBatch
 
-Convert = Callable[[SpillBatch], Iterator[Item]]
+type Convert[Item] = Callable[[SpillBatch], Iterator[Item]]
 """Returns the items that the program gets for a batch."""
 
 
@@ -19,7 +19,7 @@ def whole_batch(batch: SpillBatch) -> Iterator[SpillBatch]:
     return iter([batch])
 
 
-def start_fetching(store: RemoteStore, start: int, convert: Convert[Item]) -> Inbox[Item]:
+def start_fetching[Item](store: RemoteStore, start: int, convert: Convert[Item]) -> Inbox[Item]:
     """Reads from the index `start`, one response ahead of the program."""
 
     async def fill(inbox: Inbox[Item]) -> None:
@@ -40,7 +40,7 @@ def start_fetching(store: RemoteStore, start: int, convert: Convert[Item]) -> In
     return start_inbox(store.calls, fill)
 
 
-async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, convert: Convert[Item]) -> None:
+async def _fetch_all[Item](store: RemoteStore, inbox: Inbox[Item], position: int, convert: Convert[Item]) -> None:
     end: int | None = None
     while end is None or position < end:
         await _keep_alive_until(store, inbox, lambda: inbox.batch_count <= 1)
@@ -56,7 +56,7 @@ async def _fetch_all(store: RemoteStore, inbox: Inbox[Item], position: int, conv
         position += len(batch)
 
 
-async def _keep_alive_until(store: RemoteStore, inbox: Inbox[Item], condition: Callable[[], bool]) -> None:
+async def _keep_alive_until[Item](store: RemoteStore, inbox: Inbox[Item], condition: Callable[[], bool]) -> None:
     while not await inbox.changed.until(condition, store.keep_alive_interval):
         try:
             await store.find()

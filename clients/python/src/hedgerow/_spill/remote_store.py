@@ -15,7 +15,7 @@ from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import sleep
 from .._transport.calls import Calls
 from .._transport.connection import Method
-from .._transport.service import Request, Response, Service
+from .._transport.service import Service
 from .types import SpillLimits, SpillStats, Tier, TierStats
 
 _HANDLE_PREFIX = "hedgerow-spill:"
@@ -53,7 +53,9 @@ class RemoteStore:
                     await flush()
         self.closed.raise_if_set()
 
-    async def move_records(self, method: Method[Request, Awaitable[Response]], request: Request) -> Response:
+    async def move_records[Request, Response](
+        self, method: Method[Request, Awaitable[Response]], request: Request
+    ) -> Response:
         """Makes a call that appends or fetches records, and waits for an overloaded node without a limit."""
         timeout, refusals = _RECORDS_TIMEOUT if self.calls.has_default_timeout else None, 0
         while True:

@@ -6,7 +6,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Self
 
 from .._arguments import Seconds, bytes_of, check_items
-from .._batches.inbox import Item
 from .._batches.iterators import Stream, owning_stream
 from .._errors import HedgerowError
 from .._runtime.free_threading import IS_FREE_THREADED
@@ -53,7 +52,7 @@ class SpillStore:
         """Maximum bytes of a record: 4 KiB to 8 MiB, depending on the store's limits."""
         return self._store.max_record_bytes
 
-    def writer(self) -> "SpillWriter":
+    def writer(self) -> SpillWriter:
         """Returns a new writer. The records of several writers interleave in batches.
 
         Example:
@@ -62,7 +61,7 @@ class SpillStore:
         """
         return self._loop.run_function(lambda: SpillWriter(self._loop, Appender(self._store)))
 
-    def reader(self, *, start: int = 0) -> "SpillReader":
+    def reader(self, *, start: int = 0) -> SpillReader:
         """Returns a reader, which begins at the record with the index `start`. It sends nothing.
 
         Example:
@@ -179,7 +178,7 @@ class SpillReader:
         """
         return self._iterate(whole_batch)
 
-    def arrow_batches(self) -> "Stream[pyarrow.RecordBatch]":
+    def arrow_batches(self) -> Stream[pyarrow.RecordBatch]:
         """Yields each batch with one Binary column, `record`, without a copy. Needs the extra `hedgerow[arrow]`.
 
         Example:
@@ -190,6 +189,6 @@ class SpillReader:
 
         return self._iterate(arrow_batch)
 
-    def _iterate(self, convert: Convert[Item]) -> Stream[Item]:
+    def _iterate[Item](self, convert: Convert[Item]) -> Stream[Item]:
         start = partial(start_fetching, self._store, self._start, convert)
         return self._loop.run_function(lambda: owning_stream(self._loop, start()))

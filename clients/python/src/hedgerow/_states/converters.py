@@ -216,7 +216,7 @@ class ChoiceConverter(Converter):
     def _look_up(self, choices: dict[tuple[type, object], object], given: object) -> object:
         try:
             return choices[type(given), given]
-        except (KeyError, TypeError):  # a list has no hash
+        except KeyError, TypeError:  # a list has no hash
             raise MisfitError(f"is no value of {self.name}") from None
 
 
@@ -238,7 +238,7 @@ class ParsedConverter(Converter):
             return self.decode_other_kind(tree, decoding)
         try:
             value = self._parse(tree)
-        except (ValueError, ArithmeticError):
+        except ValueError, ArithmeticError:
             raise MisfitError(f"is no value of {self.name}") from None
         if self._dump(value) != tree:
             decoding.is_exact = False
@@ -414,7 +414,7 @@ class DictConverter(Converter):
     def _decode_key(self, name: str, decoding: Decoding) -> object:
         try:
             return self._key.decode(name if str in self._key.json_types else int(name), decoding)
-        except (MisfitError, ValueError):
+        except MisfitError, ValueError:
             raise MisfitError(f"has a key that is no {self._key.name}") from None
 
     def _encode_key(self, key: object, encoding: Encoding) -> str:

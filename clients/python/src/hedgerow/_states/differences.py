@@ -180,7 +180,7 @@ def _differences_of_records(record: Any, copy: Any, abstract: Container[int], pa
 def _is_other_data(attribute: object, copy: object) -> bool:
     try:
         return isinstance(attribute, _DATA) and attribute != copy
-    except (ValueError, RecursionError):  # the attribute cannot be compared, as with a list of numpy arrays
+    except ValueError, RecursionError:  # the attribute cannot be compared, as with a list of numpy arrays
         return False
 
 

@@ -7,7 +7,7 @@ handler got it, and `after` encodes it as the handler left it. An unknown field 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from datetime import datetime
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from .alterations import has_nanoseconds
 from .converters import EXACT_INTEGERS, SCALARS, MisfitError
@@ -15,7 +15,6 @@ from .json_text import Path
 from .object_marks import MarkIndex, Marks
 from .unknown_fields import Objects, certain_origins, in_order_of, unknown_fields
 
-_Name = TypeVar("_Name")
 _ANY_ID = object()
 _LOSS_FIX = (
     "change its object in place and not a copy, give such objects a field id, add the field to the type, "
@@ -223,7 +222,7 @@ class FieldMerger:
         old, new = self._objects.get(id(before)), self._objects.get(id(after))
         return not (old is None or new is None or isinstance(new, Mapping | list | tuple) or type(old) is type(new))
 
-    def _same_objects(self, before: dict[_Name, Any], after: dict[_Name, Any]) -> dict[_Name, _Name]:
+    def _same_objects[Name](self, before: dict[Name, Any], after: dict[Name, Any]) -> dict[Name, Name]:
         """For each of the program's objects that is in both encodings, maps its new key or index to its old one."""
         former = {identity: name for name, tree in before.items() if (identity := self._identity_of(tree))}
         return {

@@ -3,8 +3,8 @@
 import dataclasses
 import inspect
 import re
-import sys
 import typing
+from annotationlib import Format
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, Literal, NewType, TypeVar, get_args, get_origin
 
@@ -41,7 +41,7 @@ def is_named_tuple(kind: object) -> bool:
 
 
 def is_alias(annotation: object) -> bool:
-    """Recognizes the statement `type` of Python 3.12."""
+    """Recognizes an alias of the statement `type`."""
     return type(class_of(annotation)).__name__ == "TypeAliasType"
 
 
@@ -105,13 +105,9 @@ def field_types(annotation: object) -> dict[str, Any]:
 def signature_of(function: Callable[..., object]) -> inspect.Signature:
     """Like `inspect.signature`, but accepts annotations with undefined names.
 
-    Python 3.14 evaluates the annotations here, and would fail for a name that is imported only under `TYPE_CHECKING`.
+    Python evaluates the annotations here, and would fail for a name that is imported only under `TYPE_CHECKING`.
     """
-    if sys.version_info >= (3, 14):
-        from annotationlib import Format
-
-        return inspect.signature(function, annotation_format=Format.FORWARDREF)
-    return inspect.signature(function)
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
 
 def _is_generic_record(annotation: object) -> bool:

@@ -5,24 +5,20 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from .._arguments import Seconds, check_callable, check_optional_callable, check_type, seconds_of
 from .._handler_reply import HandlerReply
 from .._runtime.callbacks import is_async
-from .._types import Event
 from .named_alarms import MAX_ALARM_TIMEOUT, Alarm, alarms_by_name
 from .state_json import StateJson
 from .step import Step
 from .versions import Migrate, StateVersions
 
-State = TypeVar("State")
-_Given = TypeVar("_Given")
-
 _MAX_CONCURRENT_ALARMS = 192
 
 
-class KeyState(Generic[State, Event]):
+class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
     """The handlers for the keys under one prefix, for `key_states` of `attach`. Each key has one state, and its alarms.
 
     A handler changes the state in place. The node stores the state and the alarms together before it replies. If the
@@ -60,13 +56,13 @@ class KeyState(Generic[State, Event]):
     """
 
     @overload
-    def __init__(
-        self: KeyState[_Given, threading.Event],
-        state_type: type[_Given],
+    def __init__[Given](
+        self: KeyState[Given, threading.Event],
+        state_type: type[Given],
         *,
-        on_message: Callable[[_Given, bytes, Step[threading.Event]], HandlerReply],
-        on_alarm: Callable[[_Given, Step[threading.Event]], object] | None = None,
-        alarms: Iterable[Alarm[_Given, object]] = (),
+        on_message: Callable[[Given, bytes, Step[threading.Event]], HandlerReply],
+        on_alarm: Callable[[Given, Step[threading.Event]], object] | None = None,
+        alarms: Iterable[Alarm[Given, object]] = (),
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
         version: int = 1,
@@ -74,13 +70,13 @@ class KeyState(Generic[State, Event]):
         dropped_fields: Iterable[str] = (),
     ) -> None: ...
     @overload
-    def __init__(
-        self: KeyState[_Given, asyncio.Event],
-        state_type: type[_Given],
+    def __init__[Given](
+        self: KeyState[Given, asyncio.Event],
+        state_type: type[Given],
         *,
-        on_message: Callable[[_Given, bytes, Step[asyncio.Event]], Awaitable[HandlerReply]],
-        on_alarm: Callable[[_Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
-        alarms: Iterable[Alarm[_Given, Awaitable[object]]] = (),
+        on_message: Callable[[Given, bytes, Step[asyncio.Event]], Awaitable[HandlerReply]],
+        on_alarm: Callable[[Given, Step[asyncio.Event]], Awaitable[object]] | None = None,
+        alarms: Iterable[Alarm[Given, Awaitable[object]]] = (),
         alarm_timeout: Seconds | None = None,
         max_concurrent_alarms: int | None = None,
         version: int = 1,

@@ -77,5 +77,5 @@ def _json_kind_of(value: object) -> type | None:
 def _is_written_alike(part: Part, written: Any) -> bool:
     try:
         return dump_tree(reduce(getitem, part.path, written)) == dump_tree(part.tree)
-    except (LookupError, TypeError):  # the model writes the part under another name, or in another structure
+    except LookupError, TypeError:  # the model writes the part under another name, or in another structure
         return False

@@ -157,6 +157,6 @@ def _written_part(part: Part, written: Any) -> dict[str, Any]:
     """The part's fields as the model writes them. Empty if the model writes the part in another place or form."""
     try:
         fields = reduce(getitem, part.path, written)
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return {}
     return fields if type(fields) is dict else {}

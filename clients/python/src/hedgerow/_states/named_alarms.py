@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self, overload
 
 from .._arguments import Seconds, check_callable, check_type, seconds_of
 from .hints import signature_of
@@ -21,11 +21,6 @@ _NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,63}")
 _POLICY = "_alarm_policy"
 """The attribute in which `@hedgerow.alarm` stores a function's `AlarmPolicy`."""
 
-_State = TypeVar("_State")
-_Returned = TypeVar("_Returned")
-_State_contra = TypeVar("_State_contra", contravariant=True)
-_Returned_co = TypeVar("_Returned_co", covariant=True)
-
 
 class AlarmPolicy(NamedTuple):
     """An alarm's options, as in the protobuf message `NamedAlarmHandler`. None leaves one to the node's default."""
@@ -37,7 +32,7 @@ class AlarmPolicy(NamedTuple):
     timeout_ms: int | None
 
 
-class Alarm(Protocol[_State_contra, _Returned_co]):
+class Alarm[State, Returned](Protocol):
     """The type of a function with `@hedgerow.alarm`. At run time it is that function.
 
     Its type parameters are the state's class and the function's return type: None, or a coroutine if it is async.
@@ -45,19 +40,21 @@ class Alarm(Protocol[_State_contra, _Returned_co]):
 
     @property
     def _alarm_policy(self) -> AlarmPolicy: ...
-    def __call__(self, state: _State_contra, step: Step[Any], /) -> _Returned_co: ...
+    def __call__(self, state: State, step: Step[Any], /) -> Returned: ...
     @overload
     def __get__(self, actor: None, owner: type, /) -> Self: ...
     @overload
-    def __get__(self, actor: _State_contra, owner: type, /) -> Callable[[Step[Any]], _Returned_co]: ...
+    def __get__(self, actor: State, owner: type, /) -> Callable[[Step[Any]], Returned]: ...
 
 
 class _AlarmDecorator(Protocol):
-    def __call__(self, function: Callable[[_State, Step[Any]], _Returned], /) -> Alarm[_State, _Returned]: ...
+    def __call__[State, Returned](
+        self, function: Callable[[State, Step[Any]], Returned], /
+    ) -> Alarm[State, Returned]: ...
 
 
 @overload
-def alarm(function: Callable[[_State, Step[Any]], _Returned], /) -> Alarm[_State, _Returned]: ...
+def alarm[State, Returned](function: Callable[[State, Step[Any]], Returned], /) -> Alarm[State, Returned]: ...
 @overload
 def alarm(
     *,

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, cast, overload
+from typing import Any, cast, overload
 
 from .._arguments import Seconds, bytes_of, check_aware, check_text, seconds_of
 from .._errors import HandlerFailedError, HedgerowError, message_of
@@ -17,8 +17,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
 from .._rejected import rejection_of
-from .._types import Event
-from .key_state import KeyState, State
+from .key_state import KeyState
 from .named_alarms import Alarm, any_name_of
 from .offline_alarms import AttemptBudget, OfflineAlarms, PendingAlarm
 from .step import PLAIN_ALARM, AlarmRequest
@@ -29,7 +28,7 @@ _MAX_DELAY = 100 * 365 * 86_400
 """Maximum seconds for `pass_time` and `advance`. It exceeds the longest delay of an alarm."""
 
 
-class OfflineKey(Generic[State, Event]):
+class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event]:
     """Runs the steps of one key without a node, through the same JSON as an attached process.
 
     An alarm fires only by `ring_alarm` and `pass_time`. With async handlers, await these two and `send`. A call of one

@@ -7,10 +7,9 @@ import math
 import threading
 from collections.abc import Callable, Collection, Mapping
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, Literal, overload
+from typing import TYPE_CHECKING, Any, Literal, overload
 
 from .._arguments import Seconds, check_aware
-from .._types import Event
 from .named_alarms import Alarm, any_name_of, name_of_alarm
 
 if TYPE_CHECKING:
@@ -39,7 +38,7 @@ class _NodeProperty:
         return self if step is None else step._get_node()
 
 
-class Step(Generic[Event]):
+class Step[Event: threading.Event | asyncio.Event = threading.Event]:
     """One call of an actor's method or of a handler of `KeyState`. In asyncio its type is `Step[asyncio.Event]`.
 
     Its methods take effect when the handler's changes are stored. If several calls set or cancel one alarm, the last

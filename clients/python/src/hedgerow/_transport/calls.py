@@ -6,7 +6,7 @@ import math
 from collections.abc import Awaitable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Generic, cast
+from typing import Any, cast
 
 from protobuf.wkt import Timestamp
 
@@ -31,7 +31,7 @@ from .retry_rules import (
     is_transient,
     may_repeat,
 )
-from .service import Request, Response, Service
+from .service import Service
 from .waiting_call import grace_of
 from .watch_starts import WatchStarts
 from .wire_errors import not_sent_error
@@ -71,7 +71,7 @@ CLOSE_POLL = 0.01
 
 
 @dataclass(eq=False, slots=True)
-class _Call(Generic[Request, Response]):
+class _Call[Request, Response]:
     """One call, across its attempts."""
 
     method: Method[Request, Awaitable[Response]]
@@ -125,7 +125,7 @@ class Calls:
         )
         self._tasks: set[asyncio.Task[None]] = set()
 
-    async def call(
+    async def call[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -138,7 +138,7 @@ class Calls:
         call.wait = wait
         return await self._complete(call)
 
-    def call_blocking(
+    def call_blocking[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -186,7 +186,7 @@ class Calls:
         task.add_done_callback(self.in_progress.discard)
         return task
 
-    def unused_copy(self) -> "Calls":
+    def unused_copy(self) -> Calls:
         """Returns calls with the same options, and without any state."""
         connections = [connection.unused_copy() for connection in self._connections]
         return Calls(connections, None if self.has_default_timeout else self.timeout)
@@ -197,7 +197,7 @@ class Calls:
     def timeout_of(self, given: Seconds | None) -> float:
         return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
 
-    async def attempt(
+    async def attempt[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -257,7 +257,7 @@ class Calls:
                     task.cancel()
             await asyncio.wait(tasks)
 
-    def _new_call(
+    def _new_call[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -267,7 +267,7 @@ class Calls:
         deadline, is_write = now() + self.timeout_of(timeout), isinstance(request, _WRITES)
         return _Call(method, request, idempotency, deadline, is_write, needs_valid_until=isinstance(request, _EXPIRING))
 
-    async def _complete(self, call: _Call[Request, Response]) -> Response:
+    async def _complete[Request, Response](self, call: _Call[Request, Response]) -> Response:
         """Makes the call's remaining attempts."""
         self.in_progress.add(call)
         try:
@@ -288,7 +288,7 @@ class Calls:
         finally:
             self.in_progress.discard(call)
 
-    def _duplicated_attempt(self, call: _Call[Request, Response]) -> Awaitable[Response]:
+    def _duplicated_attempt[Request, Response](self, call: _Call[Request, Response]) -> Awaitable[Response]:
         """With one address a duplicate leaves when a client with several would call the next."""
         timeout = self._next_timeout(call)
         lacks_duplicates = call.idempotency == "at_most_once" or type(call.request) in _NEVER_DUPLICATED
@@ -297,14 +297,16 @@ class Calls:
         duplicated = self._duplicated.of(asyncio.get_running_loop())  # the attempt checks for a fork
         return duplicated.run(call, self.attempt(call.method, call.request, timeout), call.deadline - timeout)
 
-    async def _send_duplicate(self, call: _Call[Request, Response]) -> Response:
+    async def _send_duplicate[Request, Response](self, call: _Call[Request, Response]) -> Response:
         if now() >= call.deadline:  # the process was blocked
             raise not_sent_error(self.connection.address)
         call.had_unknown_outcome |= call.idempotency == "idempotent"
         self.connection.reconnect()
         return await self.attempt(call.method, call.request, self._next_timeout(call))
 
-    def _attempt_blocking(self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop) -> Response:
+    def _attempt_blocking[Request, Response](
+        self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop
+    ) -> Response:
         connection, sent_at, timeout = self.connection, now(), min(self._next_timeout(call), _MAX_BLOCKING_ATTEMPT)
         try:
             return connection.call_blocking(call.method, call.request, timeout, loop)
@@ -323,7 +325,7 @@ class Calls:
         timeout = self.attempt_timeout(remaining, call.wait)
         return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
 
-    def _accept(self, call: _Call[Any, Response], response: Response) -> Response:
+    def _accept[Response](self, call: _Call[Any, Response], response: Response) -> Response:
         """The response of each write is a reading of the log's clock."""
         if call.is_write:
             self._log_time.update(cast(Any, response).timestamp)

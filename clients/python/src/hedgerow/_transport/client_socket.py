@@ -9,14 +9,13 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
 from os import PathLike, strerror
-from typing import Any, TypeVar
+from typing import Any
 
 import pyqwest
 
 from .._runtime.threads import start_native_thread, unpatched
 from .._runtime.timers import time_limit
 
-_Result = TypeVar("_Result")
 _Lookup = asyncio.Future[list[Any] | Exception]
 
 _READ_BYTES = 256 * 1024
@@ -53,7 +52,7 @@ class ClientSocket:
         self.close()
 
     @classmethod
-    async def open(cls, host: str, port: int, tls: ssl.SSLContext | None, timeout: float) -> "ClientSocket":
+    async def open(cls, host: str, port: int, tls: ssl.SSLContext | None, timeout: float) -> ClientSocket:
         """Tries each address of the host. Each failure is a `ConnectionError`."""
         failure: OSError | None = None
         try:
@@ -130,7 +129,7 @@ class ClientSocket:
         self._unread += data
         return bool(data)
 
-    async def _retry(self, operation: Callable[[], _Result], *, is_write: bool) -> _Result:
+    async def _retry[Result](self, operation: Callable[[], Result], *, is_write: bool) -> Result:
         while True:
             try:
                 return operation()

@@ -8,7 +8,7 @@ import os
 import re
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from urllib.parse import urlsplit
 
 import pyqwest
@@ -21,14 +21,11 @@ from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import time_limit
 from .client_socket import TlsFiles
 from .limited_method import LimitedMethod
-from .service import Request, Response, Service
+from .service import Service
 from .shared_requests import SharedRequests
 from .socket_client import check_no_proxy
 from .waiting_call import grace_of
 from .wire_errors import connection_error, stream_errors
-
-_Request_contra = TypeVar("_Request_contra", contravariant=True)
-_Result_co = TypeVar("_Result_co", covariant=True)
 
 File = str | os.PathLike[str]
 Token = str | Callable[[], str | None] | None
@@ -39,15 +36,15 @@ _MIN_RECONNECT_INTERVAL = 1
 """Minimum seconds between two reconnects, since many calls may time out at a node that is only slow."""
 
 
-class Method(Protocol[_Request_contra, _Result_co]):
+class Method[Request, Result](Protocol):
     """A method of the generated client, such as `Service.put`."""
 
     @property
     def __name__(self) -> str: ...
 
     def __call__(
-        self, service: Service, request: _Request_contra, /, *, headers: Mapping[str, str], timeout_ms: int | None
-    ) -> _Result_co: ...
+        self, service: Service, request: Request, /, *, headers: Mapping[str, str], timeout_ms: int | None
+    ) -> Result: ...
 
 
 class Connection:
@@ -93,7 +90,7 @@ class Connection:
         self._is_loopback = is_loopback(host)
         self._reset()
 
-    def unused_copy(self) -> "Connection":
+    def unused_copy(self) -> Connection:
         (connection := copy.copy(self))._reset()
         return connection
 
@@ -106,7 +103,7 @@ class Connection:
         self._created_shared: dict[asyncio.AbstractEventLoop, SharedRequests] = {}
         self._reconnected_at = -math.inf
 
-    async def call(
+    async def call[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -130,7 +127,7 @@ class Connection:
         needs_batch = isinstance(method, LimitedMethod) and method.is_busy
         return await shared.call(request, headers, timeout, send_alone, needs_batch)
 
-    def call_blocking(
+    def call_blocking[Request, Response](
         self,
         method: Method[Request, Awaitable[Response]],
         request: Request,
@@ -161,13 +158,13 @@ class Connection:
         """A stopping node goes on serving the calls that name an attachment."""
         self._attachment_headers = {} if id is None else {"hedgerow-attachment": id}
 
-    async def stream(
+    async def stream[Request, Response](
         self,
         method: Method[Request, AsyncIterator[Response]],
         request: Request,
         first_timeout: float | None,
         idle_timeout: float = STREAM_IDLE_TIMEOUT,
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
         responses = method(self.service(), request, headers=self.headers(), timeout_ms=None)
         timeout = first_timeout or idle_timeout
@@ -226,7 +223,7 @@ class Connection:
         except Exception as error:  # renewals and background work retry only after a HedgerowError
             raise HedgerowError("unauthenticated", f"the token function failed: {message_of(error)}") from error
 
-    async def _await_stream(self, step: Awaitable[Response], timeout: float) -> Response:
+    async def _await_stream[Response](self, step: Awaitable[Response], timeout: float) -> Response:
         try:
             async with time_limit(timeout):
                 with stream_errors(self.address):

@@ -8,15 +8,12 @@ import contextvars
 import math
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
 from .._runtime.timers import Timer
 from .retry_rules import is_transient
-from .service import Response
-
-_Call = TypeVar("_Call")
 
 _MAX_DUPLICATES = 3
 """Maximum duplicates of one attempt. Each adds to the load of a node that is only slow."""
@@ -57,7 +54,7 @@ class _Race:
             self.caller, self.winner = None, duplicate
 
 
-class DuplicatedAttempts(Generic[_Call]):
+class DuplicatedAttempts[Call]:
     """The attempts of one event loop. They share one timer, since almost all end before their first duplicate.
 
     `duplicate_time` returns the time of the duplicate that follows a call's request of the given time, or infinity.
@@ -66,19 +63,19 @@ class DuplicatedAttempts(Generic[_Call]):
 
     def __init__(
         self,
-        send_duplicate: Callable[[_Call], Coroutine[Any, Any, object]],
-        duplicate_time: Callable[[_Call, float], float],
+        send_duplicate: Callable[[Call], Coroutine[Any, Any, object]],
+        duplicate_time: Callable[[Call, float], float],
         min_delay: float,
     ) -> None:
         self._send_duplicate, self._duplicate_time, self._min_delay = send_duplicate, duplicate_time, min_delay
-        self._attempts: dict[_Call, tuple[asyncio.Task[Any], contextvars.Context, float]] = {}
-        self._races: dict[_Call, _Race] = {}
+        self._attempts: dict[Call, tuple[asyncio.Task[Any], contextvars.Context, float]] = {}
+        self._races: dict[Call, _Race] = {}
         """Only of the attempts that the timer has found."""
         self._timer: Timer | None = None
         self._due_at = math.inf
         self._limited_until = self._sent_at = -math.inf
 
-    async def run(self, call: _Call, attempt: Awaitable[Response], sent_at: float) -> Response:
+    async def run[Response](self, call: Call, attempt: Awaitable[Response], sent_at: float) -> Response:
         """Ends like the attempt, or earlier with a duplicate's success or a node's decision."""
         # A winner interrupts the caller as `time_limit` does, whose scope would cost each call several objects.
         caller = asyncio.current_task()

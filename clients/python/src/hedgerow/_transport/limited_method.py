@@ -2,12 +2,11 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Generic
 
-from .service import Request, Response, Service
+from .service import Service
 
 
-class LimitedMethod(Generic[Request, Response]):
+class LimitedMethod[Request, Response]:
     """Sends a call as its own method if `turns` has a free turn, and otherwise returns `busy` at once.
 
     While no turn is free, the calls leave in batches, also in a batch of one. A call that left the queue to wait for a

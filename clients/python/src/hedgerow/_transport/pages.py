@@ -1,18 +1,17 @@
 """Reads all pages of a history, a list or a list of keys."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from typing import TypeVar
 
 from .._arguments import check_count, check_type
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 
-_Request = TypeVar("_Request", bound=pb.GetRequest | pb.ListRequest | pb.KeysRequest)
-_Page = TypeVar("_Page", bound=pb.GetResponse | pb.ListResponse | pb.KeysResponse)
-
 _ALL_VERSIONS = -1
 
 
-def pages(request: _Request, read: Callable[[_Request], _Page]) -> Iterator[_Page]:
+def pages[
+    Request: pb.GetRequest | pb.ListRequest | pb.KeysRequest,
+    Page: pb.GetResponse | pb.ListResponse | pb.KeysResponse,
+](request: Request, read: Callable[[Request], Page]) -> Iterator[Page]:
     while True:
         yield (page := read(request))
         if not page.next_page_token:
@@ -20,7 +19,10 @@ def pages(request: _Request, read: Callable[[_Request], _Page]) -> Iterator[_Pag
         request.page_token = page.next_page_token
 
 
-async def async_pages(request: _Request, read: Callable[[_Request], Awaitable[_Page]]) -> AsyncIterator[_Page]:
+async def async_pages[
+    Request: pb.GetRequest | pb.ListRequest | pb.KeysRequest,
+    Page: pb.GetResponse | pb.ListResponse | pb.KeysResponse,
+](request: Request, read: Callable[[Request], Awaitable[Page]]) -> AsyncIterator[Page]:
     while True:
         yield (page := await read(request))
         if not page.next_page_token:

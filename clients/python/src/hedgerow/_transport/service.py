@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import pyqwest
 from connectrpc.method import MethodInfo
@@ -19,9 +19,6 @@ from .._runtime.fork import is_forked
 from .client_socket import TlsFiles
 from .socket_client import SocketClient
 from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error, with_route_fix
-
-Request = TypeVar("Request")
-Response = TypeVar("Response")
 
 STREAM_TYPE = "application/connect+proto"
 
@@ -59,7 +56,7 @@ class Service(HedgerowServiceClient, ActorServiceClient, RunServiceClient):
             self._http = pyqwest.Client(self._transport)
         super().__init__(self.address, http_client=self._http, send_compression=None, accept_compression=())
 
-    async def execute_unary(
+    async def execute_unary[Request, Response](
         self,
         *,
         request: Request,
@@ -108,7 +105,7 @@ class BlockingService(HedgerowServiceClientSync):
         self._http = pyqwest.SyncClient(self._transport)
         super().__init__(address, http_client=self._http, send_compression=None, accept_compression=())
 
-    def execute_unary(
+    def execute_unary[Request, Response](
         self,
         *,
         request: Request,
@@ -131,7 +128,7 @@ class BlockingService(HedgerowServiceClientSync):
         self._transport.close()
 
 
-def encode(request: "Message[Any]") -> bytes:
+def encode(request: Message[Any]) -> bytes:
     try:
         return request.to_binary()
     except ENCODING_ERRORS as error:
@@ -147,7 +144,9 @@ def announces_stop(response: pyqwest.FullResponse | pyqwest.Response) -> bool:
     return response.status == 200 and response.headers.get("connection") == "close"
 
 
-def _decode(address: str, method: MethodInfo[Request, Response], response: pyqwest.FullResponse) -> Response:
+def _decode[Request, Response](
+    address: str, method: MethodInfo[Request, Response], response: pyqwest.FullResponse
+) -> Response:
     """Returns the message of a unary call's response, or raises its error."""
     if not is_success(response):
         error = response_error(address, response)

@@ -12,7 +12,7 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
 from .call_queue import LATE_AFTER, CallQueue
-from .service import Response, Service, encode
+from .service import Service, encode
 from .waiting_call import WaitingCall
 from .wire_errors import interrupted_error, not_sent_error
 
@@ -56,7 +56,7 @@ class SharedRequests:
         self._acquisitions: dict[str, WaitingCall] = {}
         """Acquisitions in a queue or batch, by wait id, until they are withdrawn."""
 
-    async def call(
+    async def call[Response](
         self,
         request: Any,
         headers: Mapping[str, str],
@@ -94,7 +94,7 @@ class SharedRequests:
         finally:
             queue.end_request(call)
 
-    def call_blocking(
+    def call_blocking[Response](
         self, request: Any, headers: Mapping[str, str], timeout: float, send_alone: Callable[[float], Response]
     ) -> Response:
         """Makes the same steps as `call` on a program's thread, for a read or write."""

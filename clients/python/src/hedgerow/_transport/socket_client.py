@@ -93,7 +93,7 @@ class _Body:
         """Unread bytes of the body or of its present chunk. None if the body ends with the connection."""
         self._has_read_chunk = False
 
-    def __aiter__(self) -> "_Body":
+    def __aiter__(self) -> _Body:
         return self
 
     async def __anext__(self) -> bytes:

@@ -3,12 +3,11 @@
 import asyncio
 import threading
 from collections.abc import Mapping
-from typing import TypeAlias
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
 
-Outcome: TypeAlias = bytes | HedgerowError | None
+type Outcome = bytes | HedgerowError | None
 """The encoded response, or the error. None: the call had no effect, and its caller sends it as its own method."""
 
 

@@ -4,7 +4,7 @@ import asyncio
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Generic, Self
+from typing import Any, Self
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
@@ -12,7 +12,7 @@ from .._runtime.fork import ForkGuard
 from .._runtime.per_loop import PerLoop
 from .._runtime.program_waits import Until, until_of
 from .._runtime.signal import Signal
-from .resumed_stream import Item, ResumedStream
+from .resumed_stream import ResumedStream
 from .streams import Streams
 from .subscription import Subscription
 
@@ -20,7 +20,7 @@ _TIME_SLICE = 0.005
 """Seconds after which a consumer with unread items gives other tasks a turn, such as the renewals of leases."""
 
 
-class AsyncWatch(Generic[Item]):
+class AsyncWatch[Item]:
     """An iterator that ends with `close`, its `async with` block, or its `until`.
 
     Within `async with` a canceled read, as by `wait_for`, changes nothing. Without it, the node stops sending
@@ -188,7 +188,7 @@ class AsyncWatch(Generic[Item]):
         return stream
 
 
-class _Reader(Generic[Item]):
+class _Reader[Item]:
     """The part of an iterator that the client refers to. So an abandoned iterator is collected, and closes this."""
 
     def __init__(self, stream: ResumedStream[Any, Item], until: Until) -> None:

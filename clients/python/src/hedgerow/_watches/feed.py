@@ -20,7 +20,7 @@ from .._transport.connection import STREAM_IDLE_TIMEOUT, Connection, with_timeou
 from .._transport.envelopes import END_OF_STREAM, envelope_of, take_envelope
 from .._transport.refusals import REFUSAL_CODES, is_proxy_page, is_refusal, read_whole
 from .._transport.retry_rules import is_transient, lacks_route
-from .._transport.service import STREAM_TYPE, Response, is_success
+from .._transport.service import STREAM_TYPE, is_success
 from .._transport.waiting_call import grace_of
 from .._transport.wire_errors import (
     batched_error,
@@ -63,10 +63,10 @@ class FeedListener(Protocol):
     def on_change_failed(self, error: HedgerowError) -> bool:
         """Returns whether that counts as a refusal."""
 
-    def on_avoided(self, feed: "Feed") -> None:
+    def on_avoided(self, feed: Feed) -> None:
         """Called when a watch has found that the feed's node lacks its database."""
 
-    def on_ended(self, feed: "Feed") -> None: ...
+    def on_ended(self, feed: Feed) -> None: ...
 
 
 class Feed:
@@ -106,7 +106,9 @@ class Feed:
         self._reading = self._start(self._read())
         self._changing: asyncio.Task[None] | None = None
 
-    def add(self, kind: StreamKind[Response], request: Any, size: int, timeout: float | None) -> FeedItem[Response]:
+    def add[Response](
+        self, kind: StreamKind[Response], request: Any, size: int, timeout: float | None
+    ) -> FeedItem[Response]:
         """`size` is that of the encoded request. `timeout` limits the wait for the item's first response."""
         self._last_item_id += 1
         item = self._items[self._last_item_id] = FeedItem(self, self._last_item_id, kind)

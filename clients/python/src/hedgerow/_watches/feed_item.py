@@ -7,7 +7,6 @@ from .._runtime.clock import now
 from .._runtime.timers import Timer
 from .._transport.connection import Connection
 from .._transport.retry_rules import is_transient
-from .._transport.service import Response
 from .freshness import StreamFreshness
 from .pacer import Pacer
 from .stream_attempt import REOPEN, StreamAttempt, StreamEnd
@@ -28,12 +27,12 @@ class ItemOwner(Protocol):
     heard_at: float
     heartbeats: int
 
-    def remove(self, item: "FeedItem[Any]") -> None: ...
+    def remove(self, item: FeedItem[Any]) -> None: ...
 
     def avoid(self) -> None: ...
 
 
-class FeedItem(StreamAttempt[Response]):
+class FeedItem[Response](StreamAttempt[Response]):
     """It queues the responses that arrive while its consumer is busy. It has no task."""
 
     __slots__ = ("_feed", "_opened", "_unread", "_unread_bytes", "added_at", "first_response_timer", "id", "kind")

@@ -17,7 +17,7 @@ class _Update:
     versions: Mapping[str, Entry]
     count: int
     """Number of entries after this update."""
-    next: "_Update | None" = None
+    next: _Update | None = None
 
 
 class MirrorEntries:

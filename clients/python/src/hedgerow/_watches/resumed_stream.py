@@ -4,26 +4,22 @@ import asyncio
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable
-from typing import Generic, TypeVar
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
 from .._transport.calls import LONGEST_PAUSE
 from .._transport.connection import Connection
 from .._transport.retry_rules import as_outage, is_transient
-from .._transport.service import Response
 from .stream_attempt import REOPEN, Pause, StreamAttempt, StreamEnd, fail_streams
 from .stream_kinds import StreamKind
 from .streams import Streams
-
-Item = TypeVar("Item")
 
 _MAX_UNAUTHENTICATED_REOPENS = 3
 """Maximum consecutive reopens after `unauthenticated`. A node ends the streams of a token that was replaced, and
 each new stream reads the current token. An idle stream may be valid, and yet have no response."""
 
 
-class ResumedStream(ABC, Generic[Response, Item]):
+class ResumedStream[Response, Item](ABC):
     """The streams of one watch or subscription. A subclass has the position, and turns responses into items.
 
     Its consumer calls `take`, and awaits `wait` if that has nothing. Only `take` moves the position, so a canceled wait

@@ -7,14 +7,13 @@ from typing import Any
 from .._errors import HedgerowError
 from .._transport.calls import Calls
 from .._transport.connection import Connection
-from .._transport.service import Response
 from .freshness import StreamFreshness
 from .pacer import Pacer
 from .stream_attempt import StreamAttempt, StreamEnd, fail_streams, task_error
 from .stream_kinds import StreamKind
 
 
-class SingleStream(StreamAttempt[Response]):
+class SingleStream[Response](StreamAttempt[Response]):
     """A task reads one response ahead of the consumer. The connection holds back the rest."""
 
     __slots__ = ("_calls", "_taken", "_task")

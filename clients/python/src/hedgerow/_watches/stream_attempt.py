@@ -2,7 +2,6 @@
 
 import asyncio
 from abc import ABC, abstractmethod
-from typing import Generic
 
 from .._errors import HedgerowError
 from .._runtime.clock import now
@@ -10,7 +9,6 @@ from .._runtime.timers import Timer
 from .._transport.calls import Calls
 from .._transport.connection import Connection
 from .._transport.retry_rules import as_outage, is_transient
-from .._transport.service import Response
 from .._transport.wire_errors import interrupted_error
 from .freshness import StreamFreshness
 from .pacer import Pacer
@@ -82,7 +80,7 @@ def task_error(address: str, task: asyncio.Task[None]) -> HedgerowError:
     return HedgerowError("internal", f"the stream from {address} has failed ({task.exception()!r}): report this defect")
 
 
-class StreamAttempt(ABC, Generic[Response]):
+class StreamAttempt[Response](ABC):
     """Its consumer calls `take`, and awaits `wait` if that has nothing. So a canceled wait loses no response."""
 
     __slots__ = ("_end", "_next", "_pacer", "_waiter", "connection", "freshness", "had_heartbeat")

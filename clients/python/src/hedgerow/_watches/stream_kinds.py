@@ -3,12 +3,12 @@
 import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, NamedTuple
+from typing import Any, NamedTuple
 
 from .._from_wire import entry_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.connection import Method
-from .._transport.service import Response, Service
+from .._transport.service import Service
 from .._types import Entry, TopicMessage
 
 _MAX_UNREAD_WATCH_BYTES = 1024 * 1024
@@ -38,7 +38,7 @@ class TopicResponse(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class StreamKind(Generic[Response]):
+class StreamKind[Response]:
     field: Any
     """The name of its request in `FeedItem`, and of its response in `WatchFeedResponse`."""
     method: Method[Any, AsyncIterator[Any]]

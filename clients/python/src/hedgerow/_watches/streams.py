@@ -7,7 +7,7 @@ from .._log import logger
 from .._runtime.event_poller import EventPoller
 from .._transport.calls import Calls
 from .._transport.connection import Connection
-from .._transport.service import Response, encode
+from .._transport.service import encode
 from .address_feeds import AddressFeeds
 from .pacer import Pacer
 from .position_reads import PositionReads
@@ -32,7 +32,7 @@ class Streams:
         self._feeds: dict[Connection, AddressFeeds] = {}
         self._warned: set[str] = set()
 
-    def open(
+    def open[Response](
         self, connection: Connection, kind: StreamKind[Response], request: Any, first_timeout: float | None
     ) -> StreamAttempt[Response]:
         """Starts one stream, in a feed if possible. `first_timeout` limits the wait for its first response."""

@@ -1,9 +1,7 @@
 """Limits the memory of the responses that a client's feeds have read, and its consumers have not."""
 
 from collections import OrderedDict
-from typing import Any, Generic, Protocol
-
-from .._transport.service import Response
+from typing import Any, Protocol
 
 _MAX_UNREAD_BYTES = 24 * 1024 * 1024
 """Limit for all items of a client. Python's objects need more than a response counts, but less than twice as much."""
@@ -12,10 +10,10 @@ _ITEM_OVERHEAD = 16
 
 
 class ResponseReader(Protocol):
-    def drop_if_oldest(self, response: "UnreadResponse[Any]") -> None: ...
+    def drop_if_oldest(self, response: UnreadResponse[Any]) -> None: ...
 
 
-class UnreadResponse(Generic[Response]):
+class UnreadResponse[Response]:
     """A response in the queues of one or many items."""
 
     __slots__ = ("readers", "size", "unread_by", "value")

@@ -4,22 +4,21 @@ import os
 import shlex
 from functools import cache
 from importlib import import_module
-from typing import Any, ParamSpec, TypeAlias, cast
+from typing import Any, cast
 from uuid import UUID
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import ProgrammingError, connections
 
 from .._actors.declaration import declaration_of
-from .._actors.decorators import Actor, CalledMethod, Result
+from .._actors.decorators import CalledMethod
 from .._actors.handles import ActorHandle
 from .._actors.queued_call import queue_function_name, queued_call
 from .._arguments import Seconds
 from .._cluster import Cluster, connect
 from ._settings import is_testing, read_settings
 
-Id: TypeAlias = str | int | UUID
-P = ParamSpec("P")
+Id = str | int | UUID
 
 _UNCALLABLE_FUNCTION = ("3F000", "42883", "42501")
 """The SQLSTATEs of a missing schema, function and right."""
@@ -52,12 +51,12 @@ cluster = cast(Cluster, _CurrentCluster())
 """The process's client, which any thread may use. It connects at its first call. Tests reach no real cluster."""
 
 
-def get_actor(kind: type[Actor], id: Id, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
+def get_actor[Actor](kind: type[Actor], id: Id, *, timeout: Seconds | None = None) -> ActorHandle[Actor]:
     """Returns the handle of one actor, as `cluster.actor` does. The id may be a primary key."""
     return cluster.actor(kind, _text_of(id), timeout=timeout)
 
 
-def queue_call(
+def queue_call[Actor, **P, Result](
     kind: type[Actor], id: Id, method: CalledMethod[Actor, P, Result], /, *args: P.args, **kwargs: P.kwargs
 ) -> None:
     """Queues a call in the current transaction. A worker runs it after the commit, and never after a rollback.
@@ -67,7 +66,7 @@ def queue_call(
     queue_call_using(read_settings().database, kind, id, method, *args, **kwargs)
 
 
-def queue_call_using(
+def queue_call_using[Actor, **P, Result](
     alias: str, kind: type[Actor], id: Id, method: CalledMethod[Actor, P, Result], /, *args: P.args, **kwargs: P.kwargs
 ) -> None:
     """Like `queue_call`, in the transaction of another alias of `DATABASES`. It must lead to the nodes' database."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from importlib import import_module
-from typing import Any, TypedDict, TypeVar, Unpack
+from typing import Any, TypedDict, Unpack
 from zoneinfo import ZoneInfo
 
 from django.apps import apps
@@ -17,8 +17,6 @@ from .._runtime.loop_thread import check_blocking
 from .._types import Held, Run
 
 _MODULES = ("actors", "jobs")
-_Job = TypeVar("_Job", bound=Callable[[Run], object])
-_Task = TypeVar("_Task", bound=Callable[[Held], object])
 _Registry = dict[str, tuple[Callable[[Any], object], dict[str, Any]]]
 """Functions with their options, by name."""
 
@@ -36,12 +34,16 @@ schedules: _Registry = {}
 tasks: _Registry = {}
 
 
-def schedule(name: str, cron: str, **options: Unpack[ScheduleOptions]) -> Callable[[_Job], _Job]:
+def schedule[Job: Callable[[Run], object]](
+    name: str, cron: str, **options: Unpack[ScheduleOptions]
+) -> Callable[[Job], Job]:
     """Declares a cron job for the workers, with the options of `Cluster.schedule`. The default zone is `TIME_ZONE`."""
     return _declaring(schedules, name, {"cron": cron, "time_zone": settings.TIME_ZONE, **options})
 
 
-def while_locked(name: str, *, lease: Seconds = DEFAULT_LEASE, label: str | None = None) -> Callable[[_Task], _Task]:
+def while_locked[Task: Callable[[Held], object]](
+    name: str, *, lease: Seconds = DEFAULT_LEASE, label: str | None = None
+) -> Callable[[Task], Task]:
     """Declares a task that one worker at a time runs, with the options of `Cluster.while_locked`."""
     return _declaring(tasks, name, {"lease": lease, "label": label})
 

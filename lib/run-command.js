@@ -1,6 +1,4 @@
 // src/launcher/node-main.ts
-import { spawn } from "node:child_process";
-import { constants as constants2 } from "node:os";
 import { join as join3 } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -125,23 +123,13 @@ function copyFolder(from, to) {
 }
 
 // src/launcher/node-main.ts
-var SIGNALS = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2"];
-function fail({ message }) {
-  console.error(`hedgerow: ${message}`);
-  process.exitCode = NOT_FOUND;
-}
-function runCommand(packageFolder) {
-  const command = join3(packageFolder, "lib/hedgerow.js");
-  const child = spawn("/bin/sh", [command, ...process.argv.slice(2)], { stdio: "inherit" });
-  for (const name of SIGNALS)
-    process.on(name, () => child.kill(name));
-  child.on("error", ({ message }) => fail(new Error(`${message}: use Linux or macOS`)));
-  child.on("exit", (code, signal) => {
-    process.exitCode = signal === null ? code ?? 1 : 128 + constants2.signals[signal];
-  });
-}
 try {
-  runCommand(unpackedPackage(fileURLToPath(new URL("../", import.meta.url))));
+  if (process.execve === undefined)
+    throw new Error("use Node 26 or later, on Linux or macOS");
+  const packageFolder = unpackedPackage(fileURLToPath(new URL("../", import.meta.url)));
+  const command = join3(packageFolder, "lib/hedgerow.js");
+  process.execve("/bin/sh", ["/bin/sh", command, ...process.argv.slice(2)], process.env);
 } catch (error) {
-  fail(error);
+  console.error(`hedgerow: ${error.message}`);
+  process.exitCode = NOT_FOUND;
 }

@@ -50,19 +50,13 @@ const WITH_EXTERNAL_CLIENT: BunPlugin = {
   },
 };
 
-/** Replacements for functions that Node 20 or browsers lack. They change no global. */
+/** Replacements for functions that browsers lack. They change no global. */
 const SHIMS = {
   define: {
-    "Promise.withResolvers": "promiseWithResolvers",
     "Buffer.byteLength": "utf8Length",
     "Symbol.dispose": "disposeSymbol",
   },
   banner: `var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
-function promiseWithResolvers() {
-  let resolve, reject;
-  const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
-  return { promise, resolve, reject };
-}
 var utf8Length = globalThis.Buffer?.byteLength ?? ((text) => new TextEncoder().encode(text).length);`,
 };
 

@@ -3,7 +3,7 @@ import { quickFiles } from "../test/plan/ci.ts";
 import { runBun } from "./bun.ts";
 import { allTestFiles, matchesAny, TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
 
-const LEFT_OUT = `These were the quick tests. .ci/run adds PostgreSQL, Spanner, the clients, older releases, fuzzing, the manual's
+const LEFT_OUT = `These were the quick tests. .ci/run adds PostgreSQL, Spanner, the clients, the last release, fuzzing, the manual's
 programs, and the built binary under faults.`;
 
 const [kind, ...flags] = process.argv.slice(2);

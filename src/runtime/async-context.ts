@@ -2,7 +2,7 @@ import type { AsyncLocalStorage } from "node:async_hooks";
 
 /**
  * A value that follows the running code across awaits. Loads node:async_hooks at the first `run`, not at the start.
- * Where that is impossible, as in browsers and before Node 20.16, the value is always undefined.
+ * Where that is impossible, as in browsers, the value is always undefined.
  */
 export class AsyncContext<T> {
   #storage: AsyncLocalStorage<T> | null = null;

@@ -25,7 +25,7 @@ interface BuiltinModules {
   "node:vm": { runInNewContext(code: string): () => number };
 }
 
-/** Undefined in browsers and before Node 20.16. The globals from the time of the import then serve. */
+/** Undefined in browsers. The globals from the time of the import then serve. */
 function builtinModule<N extends keyof BuiltinModules>(name: N): BuiltinModules[N] | undefined {
   try {
     return globalThis.process?.getBuiltinModule?.(name as string) as BuiltinModules[N] | undefined;

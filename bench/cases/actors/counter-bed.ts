@@ -1,8 +1,3 @@
-import { join } from "node:path";
-import { $ } from "bun";
-import { NotHere } from "../../harness/harness.ts";
-import { cached } from "../client/client-drivers.ts";
-
 /** The servers and services of one contender. */
 export interface CounterBed extends AsyncDisposable {
   /** Adds one to a counter, by JSON over HTTP/1.1. Returns the new count, once it is synced to the disk. */
@@ -14,16 +9,6 @@ export interface CounterBed extends AsyncDisposable {
 }
 
 export type ProcessorTimes = Readonly<Record<"serversUs" | "servicesUs" | "postgresUs", number>>;
-
-/** Returns the folder with the programs of a Node that Restate's SDK supports. All services run on it. */
-export const installNode = cached(async (root) => {
-  if (Bun.which("micromamba") === null)
-    throw new NotHere("Node 24 comes from conda-forge: install micromamba");
-  const folder = join(root, "dist/bench/node24");
-  if (!(await Bun.file(join(folder, "bin/node")).exists()))
-    await $`micromamba create -y -p ${folder} -c conda-forge nodejs=24`.quiet();
-  return join(folder, "bin");
-});
 
 /** Returns the JSON of the response. Throws for any other status than 200. */
 export async function postJson<T>(

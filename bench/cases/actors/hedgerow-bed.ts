@@ -15,7 +15,7 @@ import {
 import { afterPause } from "../client/client-cluster.ts";
 import { buildBinary, buildRelease, nodeProgram } from "../client/client-drivers.ts";
 import { startPostgres } from "../postgres/server.ts";
-import { type CounterBed, installNode, postJson } from "./counter-bed.ts";
+import { type CounterBed, postJson } from "./counter-bed.ts";
 
 const PREFIX = "counters/";
 const ADD = Buffer.from('{"method":"add","args":[]}').toBase64();
@@ -40,7 +40,7 @@ export async function startHedgerow(options: HedgerowBedOptions): Promise<Counte
   const root = release ? await buildRelease(release) : repository;
   const binary = release ? join(root, "dist/hedgerow") : await buildBinary(repository);
   const [, script = ""] = await buildService(root);
-  const program = join(await installNode(repository), "node");
+  const program = "node";
   await using stack = new AsyncDisposableStack();
   const postgres = stack.use(await startPostgres());
   const flags = ["--store", postgres.url, "--state-prefix", PREFIX];

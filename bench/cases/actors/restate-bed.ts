@@ -15,7 +15,7 @@ import {
 } from "../../harness/processes.ts";
 import { afterPause } from "../client/client-cluster.ts";
 import { cached } from "../client/client-drivers.ts";
-import { type CounterBed, installNode, postJson } from "./counter-bed.ts";
+import { type CounterBed, postJson } from "./counter-bed.ts";
 
 /** The package with only the binary. The one named `restate-server` reports its installation. */
 const SERVER = `@restatedev/restate-server-${process.platform}-${process.arch}`;
@@ -32,7 +32,7 @@ const installRestate = cached(async (root) => {
 
 /** One server of Restate with its defaults, which sync its log, and one service. */
 export async function startRestate(): Promise<CounterBed> {
-  const [installed, programs] = [await installRestate(repository), await installNode(repository)];
+  const installed = await installRestate(repository);
   await using stack = new AsyncDisposableStack();
   const folder = await scratchFolder();
   stack.defer(() => removeFolder(folder));
@@ -54,7 +54,7 @@ export async function startRestate(): Promise<CounterBed> {
     },
   );
   stack.defer(() => killProcess(server));
-  const command = [join(programs, "node"), join(installed, "counter.mjs"), `${port}`];
+  const command = ["node", join(installed, "counter.mjs"), `${port}`];
   const service = await startProgram(command, { ready: () => accepts(port) });
   stack.defer(() => killProcess(service));
 

@@ -1,8 +1,7 @@
 // The cases of `bench client` for topics, beside NATS and Redis.
 //
 // The main figure is the CPU time of all servers, with their idle work and without PostgreSQL, divided by the deliveries. A run
-// fails if a message is lost or duplicated. Hedgerow's nodes warm up 6 s longer, since they compile under load. The Go program
-// needs Go 1.26.
+// fails if a message is lost or duplicated. Hedgerow's nodes warm up 6 s longer, since they compile under load.
 //
 // - Publishers and subscribers call different servers, except with Redis. Only Hedgerow's servers use TLS between them.
 // - Each publish waits until the server has the message, which takes a flush with NATS.

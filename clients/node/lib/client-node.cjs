@@ -1,9 +1,4 @@
 var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
-function promiseWithResolvers() {
-  let resolve, reject;
-  const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
-  return { promise, resolve, reject };
-}
 var utf8Length = globalThis.Buffer?.byteLength ?? ((text) => new TextEncoder().encode(text).length);
 var __defProp = Object.defineProperty;
 var __getOwnPropNames = Object.getOwnPropertyNames;
@@ -3964,7 +3959,7 @@ class WaitingList {
     return this.#waiters.values().next().value?.request;
   }
   wait(operation, request, onUnused) {
-    const { promise, resolve: admit } = promiseWithResolvers();
+    const { promise, resolve: admit } = Promise.withResolvers();
     const waiter = { request, admit };
     this.#waiters.add(waiter);
     return operation.race(promise).catch((error) => {
@@ -5944,7 +5939,7 @@ function outcomesOf(response, count) {
 // src/portable/work/end-work.ts
 var WORK_STOP_MS = 5000;
 async function endWork({ clock, logger, waits }, claims, why) {
-  const { promise: late, resolve } = promiseWithResolvers();
+  const { promise: late, resolve } = Promise.withResolvers();
   const limit = clock.schedule(WORK_STOP_MS, resolve);
   const onWorkEnded = waits.endIfStuck();
   await Promise.race([Promise.all(claims.map((claim) => claim.interrupt(why))), late]);
@@ -6128,7 +6123,7 @@ class HeldClaim {
     this.#abort(why);
     if (!this.hasWork)
       return;
-    this.#workEnd ??= promiseWithResolvers();
+    this.#workEnd ??= Promise.withResolvers();
     await this.#workEnd.promise;
   }
   lose(why) {
@@ -6178,7 +6173,7 @@ class ClaimLease {
   clock;
   grant;
   onLost;
-  confirmation = promiseWithResolvers();
+  confirmation = Promise.withResolvers();
   leaseMs;
   renewedAt = -Infinity;
   deadline;
@@ -6257,8 +6252,8 @@ class ClientClaim extends HeldClaim {
   #lease;
   #grant;
   #options;
-  #loss = promiseWithResolvers();
-  #end = promiseWithResolvers();
+  #loss = Promise.withResolvers();
+  #end = Promise.withResolvers();
   #isCanceled = false;
   constructor(clock, options, grant) {
     super(options.what, () => this.#release());
@@ -6905,7 +6900,7 @@ class AsyncContext {
   }
 }
 function inCurrentContext(work) {
-  const { promise: started, resolve: start } = promiseWithResolvers();
+  const { promise: started, resolve: start } = Promise.withResolvers();
   const result = started.then(work);
   return () => {
     start();
@@ -7828,7 +7823,7 @@ var UNSENT = { kind: "unsent" };
 
 class SharedAttempt {
   options;
-  #response = promiseWithResolvers();
+  #response = Promise.withResolvers();
   #state = UNSENT;
   #hasEnded = false;
   constructor(options) {
@@ -9365,7 +9360,7 @@ function checkDuration(option, ms, minMs) {
 async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stopping, closing, waits, work }, { run, held }) {
   const controller = new AbortController;
   const { signal } = controller;
-  const { promise: ended, resolve } = promiseWithResolvers();
+  const { promise: ended, resolve } = Promise.withResolvers();
   const cleanUps = [];
   const after = (ms, run) => {
     const timer = clock.schedule(ms, run);
@@ -9444,7 +9439,7 @@ function failedResult(thrown) {
 // src/portable/jobs/schedule-declaration.ts
 class ScheduleDeclaration {
   end;
-  #verdict = promiseWithResolvers();
+  #verdict = Promise.withResolvers();
   handle;
   constructor(end) {
     this.end = end;
@@ -10148,7 +10143,7 @@ class ClientSchedules {
   }
   async #declare(loop, onFailure) {
     this.#declaring++;
-    this.#declared ??= promiseWithResolvers();
+    this.#declared ??= Promise.withResolvers();
     let isOutage = false;
     try {
       return await loop.declare();
@@ -11055,7 +11050,7 @@ class IdleStreams {
     const member = {
       group,
       isAwaited: false,
-      left: promiseWithResolvers()
+      left: Promise.withResolvers()
     };
     this.#groups.add(group);
     this.#members.set(id, member);
@@ -11098,7 +11093,7 @@ class ConditionVariable {
   async wait(ms, signal) {
     if (signal?.aborted)
       return;
-    const { promise, resolve } = promiseWithResolvers();
+    const { promise, resolve } = Promise.withResolvers();
     const timer = ms === Infinity ? null : this.clock.schedule(ms, resolve);
     const unfollow = signal && onAbort(signal, resolve);
     this.#waiters.add(resolve);
@@ -11702,7 +11697,7 @@ class WatchMirror {
     try {
       const { clock } = this.source.runtime;
       const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
-      this.#opening = promiseWithResolvers();
+      this.#opening = Promise.withResolvers();
       this.#following = this.#follow();
       try {
         await operation.race(this.#opening.promise);
@@ -12023,7 +12018,7 @@ class ItemStream {
     }
     if (this.#end !== null)
       return this.#end === "reopen" ? "reopen" : Promise.reject(this.#end);
-    this.#consumer = promiseWithResolvers();
+    this.#consumer = Promise.withResolvers();
     return this.#consumer.promise;
   }
   receive(response, isPartial) {
@@ -12604,7 +12599,7 @@ class TopicPublisher {
       message: { $typeName: "hedgerow.v1.TopicMessage", topic, data },
       bytes,
       operation,
-      result: promiseWithResolvers(),
+      result: Promise.withResolvers(),
       deadline: operation.deadline,
       expire: end,
       unfollow: options.signal && onAbort(options.signal, end),
@@ -13862,7 +13857,7 @@ var ATTACH_MS = 5000;
 class AttachLoop {
   options;
   #program = "awaiting";
-  #opened = promiseWithResolvers();
+  #opened = Promise.withResolvers();
   #lastFailure = null;
   #isAskedToWait = false;
   #isWorker = false;
@@ -15244,7 +15239,7 @@ class AttachedMember {
   #utf8 = new TextEncoder;
   #closing = new AbortController;
   #closed = new AbortController;
-  #ready = promiseWithResolvers();
+  #ready = Promise.withResolvers();
   #attachment = null;
   #members = [];
   #isInBackground = false;
@@ -15907,7 +15902,7 @@ class NodeHttp2Pool {
     for (const connection of this.#connections)
       if (connection.isReady)
         return use(connection);
-    const { promise, resolve, reject } = promiseWithResolvers();
+    const { promise, resolve, reject } = Promise.withResolvers();
     const call = {
       take: (connection) => {
         this.#remove(call);
@@ -16001,7 +15996,7 @@ var import_node_http22 = require("node:http2");
 class NodeHttp2Request {
   stream;
   options;
-  #response = promiseWithResolvers();
+  #response = Promise.withResolvers();
   #chunks = [];
   #reader = null;
   #unfollow;
@@ -16044,7 +16039,7 @@ class NodeHttp2Request {
       return Promise.resolve({ done: true, value: undefined });
     if (this.#end !== null)
       return Promise.reject(this.#end.error);
-    this.#reader = promiseWithResolvers();
+    this.#reader = Promise.withResolvers();
     return this.#reader.promise;
   }
   throw(error) {

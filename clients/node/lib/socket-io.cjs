@@ -1,9 +1,4 @@
 var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
-function promiseWithResolvers() {
-  let resolve, reject;
-  const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
-  return { promise, resolve, reject };
-}
 var utf8Length = globalThis.Buffer?.byteLength ?? ((text) => new TextEncoder().encode(text).length);
 var __create = Object.create;
 var __getProtoOf = Object.getPrototypeOf;
@@ -544,7 +539,7 @@ class ConditionVariable {
   async wait(ms, signal) {
     if (signal?.aborted)
       return;
-    const { promise, resolve } = promiseWithResolvers();
+    const { promise, resolve } = Promise.withResolvers();
     const timer = ms === Infinity ? null : this.clock.schedule(ms, resolve);
     const unfollow = signal && onAbort(signal, resolve);
     this.#waiters.add(resolve);

@@ -69,7 +69,7 @@ interface HandlerRun {
   hasEnded: boolean;
 }
 
-/** All runners share it. Before Node 24, each further context would slow every promise of the process. */
+/** All runners share it. */
 const RUNNING = new AsyncContext<HandlerRun>();
 
 const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof MemberHandlers>> = {

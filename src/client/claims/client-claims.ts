@@ -202,7 +202,7 @@ export class ClientClaims {
         waitedMs: clock.now() - since,
         connectTimeoutMs: this.options.timeoutMs,
         signal,
-        ...this.#claimOptions(what), // last, since Node 20 is slow to add fields after a leading spread
+        ...this.#claimOptions(what),
       });
       return await this.#untilAborted(
         acquisition.finally(() => mutex[Symbol.dispose]()),

@@ -109,7 +109,7 @@ function isPlain(value: object): boolean {
 }
 
 /**
- * Finds an integer that `JSON.parse` has rounded, which the next commit would store changed. Node 20 does not give a
+ * Finds an integer that `JSON.parse` has rounded, which the next commit would store changed. Not every browser gives a
  * reviver the source text. So the text is parsed again with `""` in place of such integers, and the first difference
  * gives the path.
  */

@@ -5,11 +5,8 @@ import type { Language } from "../watch-trial/programs.ts";
 
 const here = (file: string) => join(import.meta.dir, file);
 
-/** The extended suite names Node 20 here. */
-const [NODE = "node"] = process.env.TEST_NODES?.split(":") ?? [];
-
 export const BULK_DRIVERS: Readonly<Record<Language, () => Promise<readonly string[]>>> = {
-  Node: async () => [NODE, here("driver.mjs")],
+  Node: async () => ["node", here("driver.mjs")],
   Python: async () => [await installPythonClient(), here("driver.py")],
   Go: async () => [await buildGoProgram(here("driver.go"))],
 };

@@ -5,8 +5,7 @@ import { installPythonClient } from "../../kit/python.ts";
 import { pack, packClient } from "../../repo/package/package-kit.ts";
 import { GO_CLIENT } from "../go-kit.ts";
 
-/** The newest versions that run on Node 20. */
-const NPM_PACKAGES = ["vitest@4.1.12", "vite@7.3.8", "jest@30.5.2"];
+const NPM_PACKAGES = ["vitest@5.1.2", "vite@8.4.6", "jest@30.5.2"];
 const TEST_TIMEOUT = "60000";
 
 export interface Runner {

@@ -37,7 +37,7 @@ export async function serve(
   program?: readonly string[],
   env: Readonly<Record<string, string>> = {},
 ): Promise<ServedNode> {
-  // Older releases choose a port for port 0 long before they listen, and any connection may take it meanwhile.
+  // A release may choose a port for port 0 long before it listens, and any connection may take it meanwhile.
   const peerAddress = ["--peer-addr", `127.0.0.1:${freePort()}`];
   const argv = ["serve", ...ANY_PORTS, ...peerAddress, "--lease", "60s", ...flags];
   const process = startProcess(argv, folder, { ...DEMO_REPLIES, ...env }, program);

@@ -37,9 +37,6 @@ test("an address refuses the connection: the call is unavailable, and a send con
     format: "cjs",
     outdir,
     naming: "client.cjs",
-    // The package's shims for Node 20 and 22.
-    banner: `Symbol.dispose ??= Symbol.for("Symbol.dispose"); Symbol.asyncDispose ??= Symbol.for("Symbol.asyncDispose");
-      Promise.withResolvers ??= () => { const parts = {}; parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject })); return parts; };`,
   });
   const nobody = `http://127.0.0.1:${freePortRange(1)}`;
   const bundle = join(outdir, "client.cjs");

@@ -16,7 +16,7 @@ var conversionsByType sync.Map
 // conversionsOf reports whether t has methods with which encoding/json encodes or decodes it. Methods that only the
 // pointer type *t has do not count.
 func conversionsOf(t reflect.Type) conversions {
-	// json.Number has such methods from Go 1.27 on. They do not change its JSON, so they are ignored.
+	// json.Number has such methods. They do not change its JSON, so they are ignored.
 	if t.NumMethod() == 0 || withoutPointers(t) == reflect.TypeFor[json.Number]() {
 		return conversions{}
 	}
@@ -25,7 +25,7 @@ func conversionsOf(t reflect.Type) conversions {
 	}
 	found := conversions{
 		encodes: implements[json.Marshaler](t) || implements[encoding.TextMarshaler](t) ||
-			callsAppendText && implements[encoding.TextAppender](t) || takesJSONText(t.MethodByName("MarshalJSONTo")),
+			implements[encoding.TextAppender](t) || takesJSONText(t.MethodByName("MarshalJSONTo")),
 		decodes: implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) ||
 			takesJSONText(t.MethodByName("UnmarshalJSONFrom")),
 	}
@@ -36,21 +36,11 @@ func conversionsOf(t reflect.Type) conversions {
 func implements[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
 
 // takesJSONText reports whether the method's last parameter is from encoding/json/jsontext, as in the marshalers of
-// encoding/json/v2. It compares the package's import path as a string, since older releases of Go cannot import that
-// package. Where the package exists, encoding/json calls such methods.
+// encoding/json/v2. It compares the package's import path as a string, since a build may switch that
+// package off.
 func takesJSONText(method reflect.Method, exists bool) bool {
 	return exists && method.Type.NumIn() > 0 && withoutPointers(method.Type.In(method.Type.NumIn()-1)).PkgPath() == "encoding/json/jsontext"
 }
-
-type onlyAppends struct{}
-
-func (onlyAppends) AppendText(to []byte) ([]byte, error) { return to, nil }
-
-// callsAppendText says whether encoding/json uses a type's AppendText method, as it does from Go 1.27 on.
-var callsAppendText = func() bool {
-	text, _ := encode(onlyAppends{})
-	return text == `""`
-}()
 
 // convertsItself reports whether a type has methods that encoding/json calls, so its fields say nothing about its JSON.
 func convertsItself(t reflect.Type) bool { return conversionsOf(reflect.PointerTo(t)) != conversions{} }

@@ -13,12 +13,8 @@ import { ROOT } from "../manual.ts";
 
 /** The first test of a version installs the packages. */
 const TIMEOUT_MS = 600_000;
-const OLDEST = { django: "5.2.20", interpreter: "python3" };
-/** `bun run accept frameworks` sets the variable. */
-const NEWEST = {
-  django: "6.1.4",
-  interpreter: process.env.TEST_PYTHONS?.split(":")[0] ?? "python3",
-};
+const OLDEST = { django: "5.2.20" };
+const NEWEST = { django: "6.1.4" };
 type Version = typeof OLDEST;
 
 /** Each command ends with its port. */
@@ -38,13 +34,13 @@ const SERVERS = [
 ] as const;
 
 /** Returns the Python of a virtual environment with this Django and the client. It is reused until the pins change. */
-async function installDjango({ django, interpreter }: Version): Promise<string> {
+async function installDjango({ django }: Version): Promise<string> {
   const pins = join(import.meta.dir, "django/requirements.txt");
-  const hash = Bun.hash(interpreter + (await Bun.file(pins).text())).toString(16);
+  const hash = Bun.hash(await Bun.file(pins).text()).toString(16);
   const folder = join(ROOT, ".tmp/frameworks", `django-${django}-${hash}`);
   const [python, marker] = [join(folder, "bin/python"), join(folder, "installed")];
   if (await Bun.file(marker).exists()) return python;
-  await $`${interpreter} -m venv --clear ${folder}`;
+  await $`python3 -m venv --clear ${folder}`;
   const client = join(ROOT, "clients/python");
   await $`${python} -m pip install -q --disable-pip-version-check --no-compile Django==${django} -r ${pins} -e ${client}`;
   await Bun.write(marker, "");

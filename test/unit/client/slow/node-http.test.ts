@@ -5,17 +5,11 @@ import { startProcess } from "../../../kit/cli/serve-kit.ts";
 import { CASES } from "./node-http/cases.ts";
 
 const RUNTIMES = [...(process.env.TEST_NODES ?? "node").split(":"), process.execPath];
-/** Node 20 lacks this function. The package's bundles have their own. */
-const BANNER = `Promise.withResolvers ??= () => {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
-};`;
 
 test.each(RUNTIMES)("on %s all cases of the transport pass, and the process ends", async (path) => {
   const folder = await testFolder();
   const entrypoints = [join(import.meta.dir, "node-http/program.ts")];
-  await Bun.build({ entrypoints, target: "node", outdir: folder, naming: "a.mjs", banner: BANNER });
+  await Bun.build({ entrypoints, target: "node", outdir: folder, naming: "a.mjs" });
   const program = startProcess(["a.mjs"], folder, {}, [path]);
   expect(await program.ended(), program.stdout + program.stderr).toBe(0);
   expect(program.stdout.trim().split("\n")).toEqual(Object.keys(CASES));

@@ -8,6 +8,8 @@ import { ReleasedDatabase } from "../../unit/store/postgres/released-kit.ts";
 import { leaderOf, podStarter, type Version, versionsOf } from "./pod.ts";
 
 const TIMEOUT_MS = 240_000;
+/** Longer than a start and a failed join take, and shorter than the lease. */
+const PAUSE_MS = 15_000;
 
 async function runningCluster(release: Release) {
   const database = await ReleasedDatabase.create(await sharedPostgres(), 10);
@@ -38,6 +40,20 @@ describeWithPostgres("on unmigrated tables", () => {
     async () => {
       const { start, expectUnchanged } = await runningCluster(UNSUPPORTED_RELEASE);
       expect(String(await failureOf(start("current", "owner")))).toContain("runs 0.10.0");
+      await expectUnchanged();
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "while the leader is paused, a node migrates nothing, and then finds its release",
+    async () => {
+      const { running, start, expectUnchanged } = await runningCluster(UNSUPPORTED_RELEASE);
+      process.kill(running.pid, "SIGSTOP");
+      const refusal = failureOf(start("current", "owner"));
+      await Bun.sleep(PAUSE_MS);
+      process.kill(running.pid, "SIGCONT");
+      expect(String(await refusal)).toContain("runs 0.10.0");
       await expectUnchanged();
     },
     TIMEOUT_MS,

@@ -27,7 +27,7 @@ func (c *Client) renewClaims(p policy, claims []*claim) ([]renewalOutcome, error
 		result := e.api.(*sharingAPI).renewals.sendBatchOfOne(ctx, "RenewClaims", request)
 		return result, result.err
 	})
-	if err != nil && !asError(err).needsOwnCalls() && !asError(err).isWebPage() {
+	if err != nil && !asError(err).needsOwnCalls() {
 		return nil, err
 	}
 	if err != nil || result.sendAlone || proto.Unmarshal(result.response, response) != nil {

@@ -36,7 +36,7 @@ type Config struct {
 	// A token that the nodes' --client-token-file lists.
 	Token string
 	// Returns the token for each attempt of a call, from the call's context. Renewals and releases of locks, permits and
-	// jobs have an empty context. Excludes Token.
+	// jobs have an empty context, and so has the wait that schedules share. Excludes Token.
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config

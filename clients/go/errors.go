@@ -143,7 +143,9 @@ func (e *Error) needsCorrection() bool {
 
 // needsOwnCalls reports whether a request for many claims or schedules has failed with an error that no outage explains. It
 // may concern only one of them, the request's token, or its path at a proxy. So each must make its own call.
-func (e *Error) needsOwnCalls() bool { return !e.isTransient() }
+func (e *Error) needsOwnCalls() bool {
+	return !e.isTransient() || e.isWebPage() || (e.proxyStatus != 0 && e.refusesSharing())
+}
 
 // isOutsideScope reports whether the token's scope lacks the call's name. An operator can add it at any time.
 func (e *Error) isOutsideScope() bool { return e.Code == ErrForbidden && e.Key != "" }

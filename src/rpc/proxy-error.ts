@@ -1,4 +1,4 @@
-import { type ErrorCode, HedgerowError } from "../errors.ts";
+import { type ErrorCode, type ErrorReason, HedgerowError } from "../errors.ts";
 import { shownUrl } from "../runtime/text.ts";
 import { decodeUtf8 } from "../runtime/utf8.ts";
 
@@ -49,12 +49,18 @@ export function proxyError(
   const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
   const isNotDone = status === 503 && wasNeverForwarded(headers, body);
   const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
-  const reason = status === 404 ? "no_route" : undefined;
   return new HedgerowError(isNotDone ? "unavailable" : code, message, {
     retryDelayMs,
     cause,
-    reason,
+    reason: routeReasonOf(status),
   });
+}
+
+/** 408 and 499 report an interruption, and the statuses after 501 an outage. */
+function routeReasonOf(status: number): ErrorReason | undefined {
+  if (status === 404) return "no_route";
+  const isExplained = isProxyStatus(status) || status === 408 || status === 499 || status > 501;
+  return isExplained ? undefined : "wrong_route";
 }
 
 /**

@@ -4379,12 +4379,17 @@ function proxyError(status, headers, body, url, cause = new Error(`HTTP status $
   const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
   const isNotDone = status === 503 && wasNeverForwarded(headers, body);
   const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
-  const reason = status === 404 ? "no_route" : undefined;
   return new HedgerowError(isNotDone ? "unavailable" : code, message, {
     retryDelayMs,
     cause,
-    reason
+    reason: routeReasonOf(status)
   });
+}
+function routeReasonOf(status) {
+  if (status === 404)
+    return "no_route";
+  const isExplained = isProxyStatus(status) || status === 408 || status === 499 || status > 501;
+  return isExplained ? undefined : "wrong_route";
 }
 function lacksRoute(error) {
   return HedgerowError.is(error) && error.reason === "no_route";
@@ -4862,7 +4867,7 @@ async function sendRequest({ url, http, headers, graceMs = 0 }, request, isStrea
     if (reason instanceof HedgerowError)
       throw toConnectError(reason.cause ? withRouteFix(reason, request.url) : reason);
     const error = errorFromFetch(reason, shownUrl(url));
-    const explained = isRedirect(reason) ? withRouteFix(error, request.url) : error;
+    const explained = isRedirect(reason) ? withRouteFix(asWrongRoute(error), request.url) : error;
     throw toConnectError(withCause(explained, new FetchFailure(url, reason)));
   }
 }
@@ -4870,18 +4875,22 @@ function withRouteFix(error, requestUrl) {
   const service = requestUrl.split("/").at(-2);
   if (service === HedgerowService.typeName || lacksRoute(error))
     return error;
-  const { code, message, cause, retryDelayMs } = error;
+  const { code, message, cause, retryDelayMs, reason } = error;
   const fix = `if other calls work, route /${service}/ to a node too`;
-  return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs });
+  return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs, reason });
 }
-function withCause({ code, message }, cause) {
-  return new HedgerowError(code, message, { cause });
+function asWrongRoute({ code, message }) {
+  return new HedgerowError(code, message, { reason: "wrong_route" });
+}
+function withCause({ code, message, reason }, cause) {
+  return new HedgerowError(code, message, { cause, reason });
 }
 var CONNECT = /^application\/(connect\+)?proto\b/;
 function notANodeError(url) {
   const fix = "name a node's http listener, or let the proxy there forward this host name to one";
   return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`, {
-    cause: new Error("HTTP status 200")
+    cause: new Error("HTTP status 200"),
+    reason: "wrong_route"
   });
 }
 function reasonOf(thrown) {
@@ -5582,7 +5591,7 @@ function mayRepeat(error, idempotency) {
   }
 }
 function needsOwnCalls(error) {
-  return !mayRepeat(error, "read");
+  return error.reason === "wrong_route" || !mayRepeat(error, "read");
 }
 function isUnreadable({ cause }) {
   if (!(cause instanceof ConnectError4) || cause.isWireError)

@@ -287,7 +287,7 @@ async function sendRequest(
     if (reason instanceof HedgerowError)
       throw toConnectError(reason.cause ? withRouteFix(reason, request.url) : reason);
     const error = errorFromFetch(reason, shownUrl(url));
-    const explained = isRedirect(reason) ? withRouteFix(error, request.url) : error;
+    const explained = isRedirect(reason) ? withRouteFix(asWrongRoute(error), request.url) : error;
     throw toConnectError(withCause(explained, new FetchFailure(url, reason)));
   }
 }
@@ -296,13 +296,17 @@ async function sendRequest(
 function withRouteFix(error: HedgerowError, requestUrl: string): HedgerowError {
   const service = requestUrl.split("/").at(-2);
   if (service === HedgerowService.typeName || lacksRoute(error)) return error;
-  const { code, message, cause, retryDelayMs } = error;
+  const { code, message, cause, retryDelayMs, reason } = error;
   const fix = `if other calls work, route /${service}/ to a node too`;
-  return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs });
+  return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs, reason });
 }
 
-function withCause({ code, message }: HedgerowError, cause: FetchFailure): HedgerowError {
-  return new HedgerowError(code, message, { cause });
+function asWrongRoute({ code, message }: HedgerowError): HedgerowError {
+  return new HedgerowError(code, message, { reason: "wrong_route" });
+}
+
+function withCause({ code, message, reason }: HedgerowError, cause: FetchFailure): HedgerowError {
+  return new HedgerowError(code, message, { cause, reason });
 }
 
 const CONNECT = /^application\/(connect\+)?proto\b/;
@@ -311,6 +315,7 @@ function notANodeError(url: string): HedgerowError {
   const fix = "name a node's http listener, or let the proxy there forward this host name to one";
   return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`, {
     cause: new Error("HTTP status 200"),
+    reason: "wrong_route",
   });
 }
 

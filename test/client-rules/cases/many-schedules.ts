@@ -29,6 +29,9 @@ const WAITS_ALONE = {
 const REFUSALS: Readonly<Record<string, Response>> = {
   "a proxy's 404": NO_ROUTE,
   "a proxy's 413": { proxyStatus: 413 },
+  "a proxy's 405": { proxyStatus: 405 },
+  "a proxy's redirect": { proxyStatus: 302 },
+  "another service's page": { proxyStatus: 200 },
   "a name outside the token's scope": { error: "forbidden", key: "job-0" },
   "an invalid token": { error: "unauthenticated" },
 };

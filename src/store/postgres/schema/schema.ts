@@ -36,7 +36,7 @@ const OTHER_ENGINES: Readonly<Record<string, string>> = {
   QuestDB: "QuestDB",
 };
 
-/** The setting in `options` that accepts such an engine. All commands and older releases pass it on, unlike a new parameter. */
+/** The setting in `options` that accepts such an engine. All commands and the last release pass it on, unlike a new parameter. */
 const ANY_ENGINE = "hedgerow.any_engine";
 
 export interface SetupOptions extends TableNames {

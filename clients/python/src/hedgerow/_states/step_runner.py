@@ -29,7 +29,7 @@ class StepRequest(NamedTuple):
     lost: Any
     get_node: Callable[[], object]
     time: datetime | None
-    """The step's time by the node's clock. None if the node is too old to send it."""
+    """The step's time by the node's clock. None for the time of this process."""
     alarm_name: str = PLAIN_ALARM
     """The alarm that fires, if there is no message."""
     named_alarm_times: Mapping[str, datetime] | None = None

@@ -59,7 +59,9 @@ def with_route_fix(error: HedgerowError, service: str) -> HedgerowError:
     if error._is_from_node or error._reason == "no_route":
         return error
     message = f"{error.message}; if other calls work, route /{service}/ to a node too"
-    return HedgerowError(error.code, message, retry_delay=error.retry_delay)
+    explained = HedgerowError(error.code, message, retry_delay=error.retry_delay)
+    explained._reason = error._reason
+    return explained
 
 
 def end_of_stream_error(address: str, message: bytes) -> HedgerowError:
@@ -165,6 +167,8 @@ def _proxy_error(
     error = HedgerowError(code, f"HTTP status {status} from {address}, not from a node: {fix}", retry_delay=delay)
     if status == 404:
         error._reason = "no_route"
+    elif status <= 501 and status not in (*_PROXY_ERRORS, 408, 499):  # these two report an interruption
+        error._reason = "wrong_route"
     return error
 
 

@@ -5885,10 +5885,11 @@ function mayRepeat(error, idempotency) {
 function needsOwnCalls(error) {
   return error.reason === "wrong_route" || !mayRepeat(error, "read");
 }
+var BROKEN_OFF = /^protocol error: (incomplete envelope|missing EndStreamResponse)$/;
 function isUnreadable({ cause }) {
-  if (!(cause instanceof import_connect5.ConnectError) || cause.isWireError)
+  if (!(cause instanceof import_connect5.ConnectError) || cause.isWireError || cause.details.length > 0)
     return false;
-  return cause.code === import_connect5.Code.Internal && cause.details.length === 0;
+  return cause.code === import_connect5.Code.Internal && !BROKEN_OFF.test(cause.rawMessage);
 }
 function isOutcomeUnknownToClient(error) {
   return isOutcomeUnknown(error) || error.code === "stopped";

@@ -5593,10 +5593,11 @@ function mayRepeat(error, idempotency) {
 function needsOwnCalls(error) {
   return error.reason === "wrong_route" || !mayRepeat(error, "read");
 }
+var BROKEN_OFF = /^protocol error: (incomplete envelope|missing EndStreamResponse)$/;
 function isUnreadable({ cause }) {
-  if (!(cause instanceof ConnectError4) || cause.isWireError)
+  if (!(cause instanceof ConnectError4) || cause.isWireError || cause.details.length > 0)
     return false;
-  return cause.code === Code5.Internal && cause.details.length === 0;
+  return cause.code === Code5.Internal && !BROKEN_OFF.test(cause.rawMessage);
 }
 function isOutcomeUnknownToClient(error) {
   return isOutcomeUnknown(error) || error.code === "stopped";

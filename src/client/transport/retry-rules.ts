@@ -202,13 +202,14 @@ export function needsOwnCalls(error: HedgerowError): boolean {
   return error.reason === "wrong_route" || !mayRepeat(error, "read");
 }
 
-/**
- * Whether the server sent an unreadable message. A retry would get the same message. Connect's own error for that has
- * the code `Internal`; a response that breaks off has other codes.
- */
+/** Connect gives a response that breaks off the same code as an unreadable message. Only these texts tell them apart. */
+const BROKEN_OFF = /^protocol error: (incomplete envelope|missing EndStreamResponse)$/;
+
+/** Whether the server sent an unreadable message. A retry would get the same message. */
 function isUnreadable({ cause }: HedgerowError): boolean {
-  if (!(cause instanceof ConnectError) || cause.isWireError) return false;
-  return cause.code === Code.Internal && cause.details.length === 0;
+  if (!(cause instanceof ConnectError) || cause.isWireError || cause.details.length > 0)
+    return false;
+  return cause.code === Code.Internal && !BROKEN_OFF.test(cause.rawMessage);
 }
 
 /** Like `isOutcomeUnknown`, but also for `stopped`: a node can stop in the middle of a client's call. */

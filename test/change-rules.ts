@@ -235,7 +235,11 @@ const SOURCE_RULES: readonly ChangeRule[] = [
   { paths: ["src/rpc/**"], tests: [CLIENT_RULES, "interop/replaced-texts"] },
   { paths: ["src/{keys,actors,cli/transfer}/**"], tests: ["simulation/slow/{erasure,moves}"] },
   {
-    paths: ["src/{errors,limits,index,hedgerow,main,process}.ts", "src/gen/**", "proto/**"],
+    paths: [
+      "src/{errors,limits,index,hedgerow,main,open-node,process}.ts",
+      "src/gen/**",
+      "proto/**",
+    ],
     checks: ["generated:typescript"],
     isQuick: true,
     tests: [

@@ -524,9 +524,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     wholeFiles: FAILOVER_TIMES,
     dependsOn: [
       NODE_LIFE,
-      inSource(
-        "claim-admin cli/drill http/access keys/watch leader lease lock members owners semaphore",
-      ),
+      inSource("claims cli/drill http/access keys/watch leader lease members owners"),
     ].flat(),
     lanes: 1,
     needs: CLUSTER_NEEDS,

@@ -43,6 +43,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/testing/start-node.ts": ["process.env"],
   "src/launcher/cache.ts": ["process.env"],
   "src/launcher/fetch-lock.ts": ["setTimeout"],
+  "src/launcher/node-main.ts": ["process.env"],
   "src/main.ts": ["process.env"],
   "src/process.ts": BANNED,
 };

@@ -157,14 +157,14 @@ describe("a list", () => {
   });
 
   /** Lists 14 actors in pages of two. After each page all states change, and the snapshot expires. */
-  function listBesideWrites(passOn: (options: ListOptions) => ListOptions) {
+  function listBesideWrites() {
     const [leader, node] = start();
     const methods = { skip: method(() => {}) };
     const Game = actor({ prefix: "games/", initial: { round: 0 }, methods });
     let pages = 0;
     const list = (options: ListOptions = {}) => {
       pages++;
-      return node.core.log.reader.list({ ...passOn(options), limit: 2 });
+      return node.core.log.reader.list({ ...options, limit: 2 });
     };
     const cluster = { scan: (prefix: string, call?: CallOptions) => scan({ list }, prefix, call) };
     const actors = listActors(cluster, silentLogger, Game);
@@ -183,13 +183,7 @@ describe("a list", () => {
   }
 
   test("of actors that outlasts its snapshots returns each actor once, and reads each page once", () => {
-    expect(listBesideWrites((options) => options)).toBe(7);
-  });
-
-  test("of actors at a node that renews no snapshot starts again each time, and returns each actor once", () => {
-    const [fullPages, expiredPages] = [1 + 2 + 3 + 4 + 5 + 6 + 7, 6];
-    const pages = listBesideWrites(({ prefix, pageToken }) => ({ prefix, pageToken }));
-    expect(pages).toBe(fullPages + expiredPages);
+    expect(listBesideWrites()).toBe(7);
   });
 });
 

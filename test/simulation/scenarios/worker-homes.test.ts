@@ -91,8 +91,8 @@ test("control: if the turn ends at the cancellation, the next step begins beside
 });
 
 /** Returns the milliseconds from the first handler's signal to the start of the second. */
-function signalLeadMs(fault: (story: HomeStory) => void, leaseMs = LEASE_MS): number {
-  const story = new HomeStory({ leaseMs });
+function signalLeadMs(fault: (story: HomeStory) => void, leaseMs = LEASE_MS, seed = 1): number {
+  const story = new HomeStory({ leaseMs }, {}, seed);
   void story.begin(untilAborted);
   story.replaceWorker();
   fault(story);
@@ -146,19 +146,23 @@ const WORKER_LINK_FAULTS = {
   },
 };
 
-/** The minimum of `signalLeadMs` with both faults, over the phases of the renewals. */
+/** The minimum of `signalLeadMs` with both faults, over the phases of the renewals. The seed shifts those of the nodes. */
 function minSignalLeadMs(
   fault: keyof typeof NEXT_STEP_FAULTS,
   linkFault: keyof typeof WORKER_LINK_FAULTS,
 ): number {
-  const leads = [0, 450, 1_100].map((phaseMs) =>
-    signalLeadMs((story) => {
-      story.pass(phaseMs);
-      WORKER_LINK_FAULTS[linkFault](story);
-      NEXT_STEP_FAULTS[fault](story);
-      for (let ms = 100; ms < 8_000; ms += 400)
-        story.cluster.scheduler.after(ms, () => void story.call(600).catch(() => {}));
-    }, 5_000),
+  const leads = [0, 0, 0, 0, 450, 1_100].map((phaseMs, index) =>
+    signalLeadMs(
+      (story) => {
+        story.pass(phaseMs);
+        WORKER_LINK_FAULTS[linkFault](story);
+        NEXT_STEP_FAULTS[fault](story);
+        for (let ms = 100; ms < 8_000; ms += 400)
+          story.cluster.scheduler.after(ms, () => void story.call(600).catch(() => {}));
+      },
+      5_000,
+      index + 1,
+    ),
   );
   return Math.min(...leads);
 }

@@ -139,9 +139,10 @@ test("an attempt that crosses the close of a waiting client is recorded as inter
   const client = connect(`http://${proxy.host}`, { logger: silentLogger });
   client.schedule(name, LEAP_DAY, ({ signal }) => aborted(signal));
   await proxy.nextRequest(name); // the declaration
+  await proxy.nextRequest(name); // the shared wait
   const reply = proxy.loseReplyTo(name);
-  await reply.passed;
   await other.runSchedule(name);
+  await reply.passed;
   await until("the attempt", async () => (await other.runs(name)).length === 1);
   const closed = client.close();
   reply.release();

@@ -239,7 +239,7 @@ describe("errors", () => {
     expect(await attempts(() => new Response(new Uint8Array([0xff]), unary))).toBe(1);
   });
 
-  // Connect 2.4 gives these errors the code of an unreadable message.
+  // Connect gives these errors the code of an unreadable message.
   test.each([
     ["between two messages", []],
     ["inside a message", [0, 0, 0, 0, 9]],

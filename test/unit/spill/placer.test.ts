@@ -203,6 +203,7 @@ test("data fetched in pieces, and again after a failed attempt, equals the sent 
     await waits;
     if (i % 100 === 0) await turn();
   }
+  await turn(); // the store drops its own copy
   const [bytes = new Uint8Array(0)] = remote.kept.values();
   const pieces = fc.array(fc.integer({ min: 1, max: 700_000 }), { minLength: 1, maxLength: 6 });
   await fc.assert(

@@ -107,7 +107,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   },
   retryQueuedCalls: {
     names: { key: "write", prefix: "write prefix" },
-    others: "id after",
+    others: "id after partial",
     request: (key) => ({ key }),
   },
   discardQueuedCalls: {

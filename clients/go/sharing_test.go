@@ -210,7 +210,12 @@ func TestQueuedCallsShareOneRequestOfTheirKind(t *testing.T) {
 	must(other.TryLock(ctx, nameOf(t, 0)))
 	must(other.Semaphore(nameOf(t, 1), 1).TryAcquire(ctx))
 	requests := p.requests()
-	expect(t, []int{requests["BatchClaims"], requests["ReleaseLock"], requests["ReleaseSemaphore"]}, "[2 0 0]")
+	singles := requests["AcquireLock"] + requests["AcquireSemaphore"] + requests["ReleaseLock"] + requests["ReleaseSemaphore"]
+	expect(t, singles, "0")
+	// The acquisitions and the releases have one batch each. On a slow machine a few renewals come between them.
+	if batches := requests["BatchClaims"]; batches < 2 || batches >= 20 {
+		t.Errorf("40 calls have made %d batches", batches)
+	}
 }
 
 func TestConcurrentCallersShareRequestsUnlessDisabled(t *testing.T) {

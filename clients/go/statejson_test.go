@@ -274,8 +274,10 @@ func TestStateTooDeepToLoadIsNotStored(t *testing.T) {
 		}
 		return n
 	}
-	deepen := func(s *state) { s.Nest = nested(10_000) }
+	deepen := func(s *state) { s.Nest = nested(200) }
 	expectStart(t, afterStep(state{}, "", deepen), "not stored: is nested too deeply")
+	exceedEncoder := func(s *state) { s.Nest = nested(10_000) }
+	expectStart(t, afterStep(state{}, "", exceedEncoder), "not stored: has a cycle, or more than the limit of 100 levels")
 	widen := func(s *state) { s.Nest = slices.Repeat(nest{nested(90)}, 6) }
 	expectStart(t, afterStep(state{}, "", widen), `{"Nest":[[[`)
 }

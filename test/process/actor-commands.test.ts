@@ -260,7 +260,7 @@ test.each([
 test("a scope may run status and members, as the page on security says", async () => {
   const { run } = await startShop();
   const page = await Bun.file(join(import.meta.dir, "../../docs/operate/security.md")).text();
-  const [rule] = /Every scope may run .*/.exec(page) ?? [];
+  const [rule] = /A scope with any other right may run .*/.exec(page) ?? [];
   for (const name of ["status", "members"]) {
     expect(rule).toContain(`hedgerow ${name}`);
     expect((await run(name, TOKENS.scope)).code).toBe(0);

@@ -91,11 +91,11 @@ def test_a_permit_as_a_fence_is_refused_with_the_reason(cluster: hedgerow.Cluste
         cluster.put("no-fence", "x", fence=permit)  # type: ignore[arg-type]
 
 
-def test_the_cause_of_a_loss_is_read_from_the_text_only_if_the_error_has_no_reason() -> None:
+def test_the_cause_of_a_loss_is_read_from_the_facts_and_never_from_the_text() -> None:
     def why_of(detail: pb.ErrorDetail) -> str:
         return batched_error("node", pb.BatchedError(message="a is lost: in the text", detail=detail)).copy()._why
 
     facts = pb.ErrorFacts(why="in the facts")
     assert why_of(pb.ErrorDetail(code="claim_lost", reason="claim_ended", facts=facts)) == "in the facts"
     assert why_of(pb.ErrorDetail(code="claim_lost", reason="other")) == ""
-    assert why_of(pb.ErrorDetail(code="claim_lost")) == "in the text"
+    assert why_of(pb.ErrorDetail(code="claim_lost")) == ""

@@ -70,9 +70,9 @@ def test_attach_sends_only_the_given_options(server: Node, monkeypatch: pytest.M
         await hedgerow.attach_async(url, actors=[AsyncTrial], token=FULL_TOKEN, timeout=LONG)
 
     with recording_proxy(server) as proxy:
-        proxy.on_call = lambda request, forward: error_response(pb.ErrorDetail(code="not_supported"))
+        proxy.on_call = lambda request, forward: error_response(pb.ErrorDetail(code="invalid_argument"))
         for start in lambda: attach(proxy.url, actors=[Subscription]), lambda: asyncio.run(main(proxy.url)):
-            with raises("not_supported"):
+            with raises("invalid_argument"):
                 start()
     assert [request.method for request in proxy.requests] == ["Attach"] * 2
     requests = [pb.AttachRequest.from_binary(request.body) for request in proxy.requests]

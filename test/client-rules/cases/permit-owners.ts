@@ -1,5 +1,6 @@
 // The owners of permits, and work under a permit: "Acquiring a lock or permit" and "Counting a lease" of src/client/lease/DESIGN.md.
 import type { Case, Step } from "../case.ts";
+import { LACKS_GROUPS } from "./claim-kinds.ts";
 import { DONE } from "./responses.ts";
 
 const name = "exports";
@@ -30,7 +31,7 @@ export const PERMIT_OWNERS: readonly Case[] = [
     name: "work whose permit is lost fails with claim_lost, even if it returns",
     steps: [
       { call: "withPermit", name, lingerMs: 9_000 },
-      [granted("$owner"), { notices: "working" }],
+      [LACKS_GROUPS, granted("$owner"), { notices: "working" }],
       { request: "AcquireSemaphore", with: { owner: "$owner" }, respond: { error: "claim_lost" } },
       { whenever: "ReleaseSemaphore", respond: DONE },
       { fails: "claim_lost", afterMs: 1_000 },
@@ -40,7 +41,7 @@ export const PERMIT_OWNERS: readonly Case[] = [
     name: "the error of a permit that has expired names the last failed renewal",
     steps: [
       { call: "withPermit", name, lingerMs: 70_000 },
-      [granted("$owner"), { notices: "working" }],
+      [LACKS_GROUPS, granted("$owner"), { notices: "working" }],
       { whenever: "AcquireSemaphore", respond: { error: "store_failed" } },
       { whenever: "ReleaseSemaphore", respond: DONE },
       { fails: "claim_lost", saying: "the node says store_failed", afterMs: 70_000 },

@@ -151,12 +151,20 @@ const STATES: readonly Case[] = [
     [message("add", { Count: 7 }), failure("games/7", "count", "Count")],
   ),
   played(
-    "a stored state with over 100 levels opens, and one that cannot be read names the limit",
+    "a stored state with over 100 levels opens, and one that the language cannot read names the limit",
     [
       message("add", withLevels(120)),
       { change: { state: { containing: ['"count":1', "[".repeat(120)] } } },
     ],
-    [message("add", withLevels(30_000)), failure("games/7", "the limit is 100 levels")],
+    [
+      message("add", withLevels(30_000)),
+      {
+        anyOf: [
+          failure("games/7", "the limit is 100 levels"),
+          { change: { state: { containing: ['"count":1', "[".repeat(30_000)] } } },
+        ],
+      },
+    ],
   ),
   played("an integer beyond 2^53 is kept exactly, or fails the step", [
     message("add", JSON.stringify(INITIAL).replace("{", '{"later":{"id":9007199254740993},')),

@@ -24,7 +24,10 @@ const FROM_REPLY = [
 
 /** Changes after which a resumed stream starts at the newest state, of a key and of a prefix, and has no gap. */
 const RESUMING_WRONGLY = [
-  [/fromId: (\w+)\.fromId,/, "fromId: $1.isAfterSeenVersion ? undefined : $1.fromId,"],
+  [
+    /const \{ fromId: (\w+), lastVersion \} = (\w+);/,
+    "const lastVersion = null, $1 = $2.isAfterSeenVersion ? undefined : $2.fromId;",
+  ],
   [/cursor: \w+\?\.cursor \?\? (\w+),/, "cursor: $1,"],
   [/(\{ \.\.\.response\d*), gap: (true|!0) \}/, "$1 }"],
 ] as const;

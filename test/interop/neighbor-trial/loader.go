@@ -124,23 +124,30 @@ func (l *load) putAndGet(ctx context.Context, name string) error {
 }
 
 func (l *load) watch(ctx context.Context, name string) error {
+	if _, err := node.Put(ctx, name, ""); err != nil {
+		return err
+	}
 	watches := make([]func() (hedgerow.Entry, error), l.Count)
 	for i := range watches {
-		next, stop := pull(node.WatchInitial(ctx, name)) // begins at its first read
+		next, stop := pull(node.WatchInitial(ctx, name))
 		defer stop()
 		watches[i] = next
 	}
-	for _, value := range []string{"", string(l.data)} {
-		if _, err := node.Put(ctx, name, value); err != nil {
-			return err
-		}
+	expectInEach := func(length int) error {
 		for _, next := range watches {
-			if err := expectValue(len(value), next); err != nil {
+			if err := expectValue(length, next); err != nil {
 				return err
 			}
 		}
+		return nil
 	}
-	return nil
+	if err := expectInEach(0); err != nil {
+		return err
+	}
+	if _, err := node.Put(ctx, name, string(l.data)); err != nil {
+		return err
+	}
+	return expectInEach(len(l.data))
 }
 
 func (l *load) publish(ctx context.Context, name string) error {

@@ -45,9 +45,14 @@ describeClientPairs(({ release, prepare }) => {
       const { released, clientRoot, binary } = await prepare("test/kit/cluster-suite");
       const { connect } = await import(join(clientRoot, "src/client/node.ts"));
       const casesFile = join(released, "test/kit/cluster-suite/cases.ts");
-      // A step of "Upgrading" removes this field.
+      // Steps of "Upgrading" remove this field, and refuse this prefix.
       const source = await Bun.file(casesFile).text();
-      await Bun.write(casesFile, source.replace("listed?.legacyHolder", "null"));
+      await Bun.write(
+        casesFile,
+        source
+          .replace("listed?.legacyHolder", "null")
+          .replace("await a.purge({ prefix: name });", ""),
+      );
       const { CASES } = await import(casesFile);
       const { url } = await serve(released, ["--shards", "7"], [binary]);
       const cases = Object.fromEntries(

@@ -31,11 +31,11 @@ async function setUp(release: Release, trial: "attach-trial" | "state-trial") {
   return { node, starters };
 }
 
-async function expectRefusal(service: Service, text: string): Promise<void> {
+async function expectRefusal(service: Service, text: string | RegExp): Promise<void> {
   await until(`${service.name} has ended`, () => !service.running || service.events.length > 0);
   expect(service.events).toEqual([]);
   await until(`${service.name} has logged its error`, () => service.report.includes("--workers"));
-  expect(service.report).toContain(text);
+  expect(service.report).toMatch(text);
 }
 
 describe.each([LAST_RELEASE])("$name", (release) => {
@@ -99,7 +99,7 @@ describe.each([LAST_RELEASE])("$name", (release) => {
     "a process with the handlers of a sidecar fails to attach, and is told why",
     async () => {
       const { starters } = await setUp(release, "attach-trial");
-      for (const start of starters) await expectRefusal(start(), "onSend needs a sidecar");
+      for (const start of starters) await expectRefusal(start(), /on_?send needs a sidecar/i);
     },
     TIMEOUT_MS,
   );

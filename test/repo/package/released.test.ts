@@ -44,7 +44,8 @@ test.each([
     const [program, other] = version === "released" ? [released, today] : [today, released];
     const [place] = freePlaces(1) as [FreePlace];
     const within = { ...place, within: [process.execPath] };
-    const node = new Node(project.folder, within, ["--lease", LEASE], program, {});
+    const env = { HEDGEROW_DEMO_REPLIES: "true" }; // a step of "Upgrading"
+    const node = new Node(project.folder, within, ["--lease", LEASE], program, env);
     atEnd(async () => {
       node.signal("SIGKILL");
       await node.exited();

@@ -19,6 +19,20 @@ export const PROTECTED: Binary = { name: "hedgerow", define: { HEDGEROW_UNPROTEC
 const JIT_RELUCTANCE = 32;
 const START_DEADLINE_MS = 20_000;
 
+/** OpenTelemetry's exporter loads gRPC by `createRequire`, which the bundler does not follow. The binary could not find it. */
+const WITH_BUNDLED_GRPC: BunPlugin = {
+  name: "bundled gRPC",
+  setup(builder) {
+    builder.onLoad({ filter: /otlp-grpc-exporter-base\/dist\/.*\.mjs$/ }, async ({ path }) => ({
+      contents: (await Bun.file(path).text()).replaceAll(
+        "(/* @__PURE__ */ __require())(",
+        "require(",
+      ),
+      loader: "js",
+    }));
+  },
+};
+
 /** Records the functions that `serve` uses at its start. Returns the path of the profile in the empty folder. */
 export async function profileOfStart(folder: string): Promise<string> {
   const outfile = join(folder, "hedgerow");
@@ -73,7 +87,7 @@ export function compile(
     // Stack traces name source files and lines.
     sourcemap: "linked",
     metafile: true,
-    plugins: [...(binary.plugins ?? [])],
+    plugins: [WITH_BUNDLED_GRPC, ...(binary.plugins ?? [])],
     define: { ...binary.define, HEDGEROW_VERSION: JSON.stringify(version) },
     compile: {
       ...binary.runtime,

@@ -161,7 +161,7 @@ export const CI_PARTS = {
     ],
     except: [...EXTENDED_ONLY, ...SIMULATIONS, ...TRIALS, TOPIC_ROLLOUT, BROWSERS],
     lanes: 4,
-    needs: [...CLIENT_NEEDS, "haproxy", "newest-npm"],
+    needs: [...CLIENT_NEEDS, "haproxy", "newest-npm", "redis"],
     usesBinary: true,
     env: FOR_SHORT_RUNS,
   },

@@ -25,8 +25,8 @@ const FROM_REPLY = [
 /** Changes after which a resumed stream starts at the newest state, of a key and of a prefix, and has no gap. */
 const RESUMING_WRONGLY = [
   [
-    /const \{ fromId: (\w+), lastVersion \} = (\w+);/,
-    "const lastVersion = null, $1 = $2.isAfterSeenVersion ? undefined : $2.fromId;",
+    /lastVersion \} = (\w+);/,
+    "lastVersion } = $1.isAfterSeenVersion ? { lastVersion: null } : $1;",
   ],
   [/cursor: \w+\?\.cursor \?\? (\w+),/, "cursor: $1,"],
   [/(\{ \.\.\.response\d*), gap: (true|!0) \}/, "$1 }"],

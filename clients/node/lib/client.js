@@ -4884,7 +4884,9 @@ function withRouteFix(error, requestUrl) {
   const service = requestUrl.split("/").at(-2);
   if (service === HedgerowService.typeName || lacksRoute(error))
     return error;
-  const { code, message, cause, retryDelayMs, reason } = error;
+  const { message, cause, retryDelayMs, reason } = error;
+  const isRefused = service === RunService.typeName && reason === "wrong_route";
+  const code = isRefused ? "not_supported" : error.code;
   const fix = `if other calls work, route /${service}/ to a node too`;
   return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs, reason });
 }
@@ -5581,7 +5583,7 @@ function mayRepeat(error, idempotency) {
   }
 }
 function needsOwnCalls(error) {
-  return error.reason === "wrong_route" || !mayRepeat(error, "read");
+  return !mayRepeat(error, "read");
 }
 var BROKEN_OFF = /^protocol error: (incomplete envelope|missing EndStreamResponse)$/;
 function isUnreadable({ cause }) {

@@ -10,7 +10,7 @@ import {
 } from "@connectrpc/connect/protocol";
 import { createTransport, endStreamFlag } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError, isError, messageOf } from "../../errors.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   errorFromFetch,
   errorFromResponse,
@@ -296,7 +296,10 @@ async function sendRequest(
 function withRouteFix(error: HedgerowError, requestUrl: string): HedgerowError {
   const service = requestUrl.split("/").at(-2);
   if (service === HedgerowService.typeName || lacksRoute(error)) return error;
-  const { code, message, cause, retryDelayMs, reason } = error;
+  const { message, cause, retryDelayMs, reason } = error;
+  // Each schedule then makes its own calls, so these are not retried.
+  const isRefused = service === RunService.typeName && reason === "wrong_route";
+  const code = isRefused ? "not_supported" : error.code;
   const fix = `if other calls work, route /${service}/ to a node too`;
   return new HedgerowError(code, `${message}; ${fix}`, { cause, retryDelayMs, reason });
 }

@@ -199,7 +199,7 @@ export function mayRepeat(error: HedgerowError, idempotency: Idempotency): boole
  * of them, the request's token, or its path at a proxy. So each must make its own call.
  */
 export function needsOwnCalls(error: HedgerowError): boolean {
-  return error.reason === "wrong_route" || !mayRepeat(error, "read");
+  return !mayRepeat(error, "read");
 }
 
 /** Connect gives a response that breaks off the same code as an unreadable message. Only these texts tell them apart. */

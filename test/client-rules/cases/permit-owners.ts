@@ -31,7 +31,7 @@ export const PERMIT_OWNERS: readonly Case[] = [
     name: "work whose permit is lost fails with claim_lost, even if it returns",
     steps: [
       { call: "withPermit", name, lingerMs: 9_000 },
-      [LACKS_GROUPS, granted("$owner"), { notices: "working" }],
+      [granted("$owner"), { notices: "working" }, LACKS_GROUPS],
       { request: "AcquireSemaphore", with: { owner: "$owner" }, respond: { error: "claim_lost" } },
       { whenever: "ReleaseSemaphore", respond: DONE },
       { fails: "claim_lost", afterMs: 1_000 },
@@ -41,7 +41,7 @@ export const PERMIT_OWNERS: readonly Case[] = [
     name: "the error of a permit that has expired names the last failed renewal",
     steps: [
       { call: "withPermit", name, lingerMs: 70_000 },
-      [LACKS_GROUPS, granted("$owner"), { notices: "working" }],
+      [granted("$owner"), { notices: "working" }, LACKS_GROUPS],
       { whenever: "AcquireSemaphore", respond: { error: "store_failed" } },
       { whenever: "ReleaseSemaphore", respond: DONE },
       { fails: "claim_lost", saying: "the node says store_failed", afterMs: 70_000 },

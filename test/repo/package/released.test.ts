@@ -11,7 +11,11 @@ import { Project, TIMEOUT_MS } from "./package-kit.ts";
 const ROOT = join(import.meta.dir, "../../..");
 const LEASE = "60s";
 const STORE = 'store: "sqlite:./hedgerow.db",';
-const TOUR = LAST_RELEASE.text("examples/library/tour.ts");
+/** Without its messages: the node leads here, and refuses what is meant for a handler of the library. */
+const TOUR = LAST_RELEASE.text("examples/library/tour.ts").replace(
+  /^.*node\.(send|broadcastStream)\(.*\n/gm,
+  "",
+);
 
 /** Output of the last release's tour with this library, with ADDRESS and TIME instead of addresses and times. */
 async function runExample(project: Project, library: string): Promise<string[]> {
@@ -44,8 +48,7 @@ test.each([
     const [program, other] = version === "released" ? [released, today] : [today, released];
     const [place] = freePlaces(1) as [FreePlace];
     const within = { ...place, within: [process.execPath] };
-    const env = { HEDGEROW_DEMO_REPLIES: "true" }; // a step of "Upgrading"
-    const node = new Node(project.folder, within, ["--lease", LEASE], program, env);
+    const node = new Node(project.folder, within, ["--lease", LEASE], program, {});
     atEnd(async () => {
       node.signal("SIGKILL");
       await node.exited();

@@ -31,7 +31,7 @@ def needs_own_calls(error: HedgerowError) -> bool:
 
     It may concern only one of them, the request's token, or its path at a proxy. So each must make its own call.
     """
-    return error._reason == "wrong_route" or not is_transient(error)
+    return not is_transient(error)
 
 
 def lacks_route(error: HedgerowError) -> bool:

@@ -59,9 +59,9 @@ def with_route_fix(error: HedgerowError, service: str) -> HedgerowError:
     if error._is_from_node or error._reason == "no_route":
         return error
     message = f"{error.message}; if other calls work, route /{service}/ to a node too"
-    explained = HedgerowError(error.code, message, retry_delay=error.retry_delay)
-    explained._reason = error._reason
-    return explained
+    # Each schedule then makes its own calls, so these are not retried.
+    is_refused = service == "hedgerow.v1.RunService" and error._reason == "wrong_route"
+    return HedgerowError("not_supported" if is_refused else error.code, message, retry_delay=error.retry_delay)
 
 
 def end_of_stream_error(address: str, message: bytes) -> HedgerowError:

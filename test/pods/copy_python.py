@@ -32,8 +32,12 @@ def copy_dependencies(package: str) -> None:
 
 
 def copy_shared_libraries() -> None:
-    listing = subprocess.check_output(["ldd", sys.executable, *modules.rglob("*.so")], text=True)
-    for name, path in set(re.findall(r"(\S+) => (/\S+)", listing)):
+    # Python's own modules may find their libraries by a path from their original folder.
+    originals = Path(sysconfig.get_path("stdlib"), "lib-dynload").glob("*.so")
+    listing = subprocess.check_output(["ldd", sys.executable, *modules.rglob("*.so"), *originals], text=True)
+    libraries = set(re.findall(r"(\S+) => (/\S+)", listing))
+    # Python's own build of a library replaces the system's, which may be too old for it.
+    for name, path in sorted(libraries, key=lambda library: library[1].startswith(sys.base_prefix)):
         copy(path, rootfs / "usr/lib" / name)
 
 

@@ -53,7 +53,9 @@ export async function makeBuilder(root: string): Promise<void> {
 /** Copies a program of this machine to `target` in a root file system, with its libraries. */
 export async function addProgram(root: string, program: string, target: string): Promise<void> {
   await copyTo(root, program, target);
-  for (const path of (await librariesOf(program)).values()) await copyTo(root, path);
+  // Without this machine's ld.so.cache the loader searches only its own folders.
+  for (const [name, path] of await librariesOf(program))
+    await copyTo(root, path, /^(\/usr)?\/lib/.test(path) ? path : `/usr/lib/${name}`);
 }
 
 async function copyTo(root: string, path: string, target = path): Promise<void> {

@@ -111,7 +111,9 @@ export class WorkerDirectory {
   /** The members that may run with `--workers`, and have not responded to this node for some seconds. */
   get unreachedHomes(): string[] {
     const before = this.options.clock.now() - this.#silenceMs;
-    const absent = [...this.#absences];
+    // A request to a node that has left may fail much later.
+    const members = new Set(this.options.members().map(({ address }) => address));
+    const absent = [...this.#absences].filter(([at]) => members.has(at));
     return absent.flatMap(([at, { cause, since }]) =>
       cause !== "no-flag" && since <= before ? at : [],
     );

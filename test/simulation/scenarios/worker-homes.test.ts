@@ -645,3 +645,16 @@ test("an alarm whose timeout outlasts a call between nodes is refused", () => {
   expect(attach(named(3_000_001))).toThrow("above 50 minutes");
   expect(attach({ alarmTimeoutMs: 3_000_000, ...named(3_000_000) })).not.toThrow();
 });
+
+test("a node that has left, and whose address then drops all packets, is not reported as out of reach", () => {
+  const story = new HomeStory();
+  const { cluster, sender, owner } = story;
+  story.pass(LEASE_MS);
+  cluster.stop(owner);
+  story.until("it has left", LEASE_MS, () => sender.core.members().length === 2);
+  cluster.network.cut(sender.address, owner.address);
+  const { directory } = serverOf(sender);
+  story.pass(0.35 * LEASE_MS + 30);
+  story.value(directory.refresh(owner.address)); // fails by its timeout, between two ticks
+  expect(directory.unreachedHomes).toEqual([]);
+});

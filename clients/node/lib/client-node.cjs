@@ -9024,10 +9024,7 @@ var LONG_NUMBER = [
   (given) => typeof given === "bigint" || Number.isSafeInteger(given)
 ];
 var SCALARS = {
-  [import_protobuf12.ScalarType.STRING]: [
-    "a string",
-    (given) => typeof given === "string" && !LONE_SURROGATE.test(given)
-  ],
+  [import_protobuf12.ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
   [import_protobuf12.ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
@@ -9036,7 +9033,6 @@ var SCALARS = {
   [import_protobuf12.ScalarType.INT64]: LONG_NUMBER,
   [import_protobuf12.ScalarType.UINT64]: LONG_NUMBER
 };
-var LONE_SURROGATE = /\p{Surrogate}/u;
 function wrongType(path, given, fix) {
   const isBrokenText = typeof given === "string" && fix === "a string";
   return isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;

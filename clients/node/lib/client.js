@@ -8729,10 +8729,7 @@ var LONG_NUMBER = [
   (given) => typeof given === "bigint" || Number.isSafeInteger(given)
 ];
 var SCALARS = {
-  [ScalarType.STRING]: [
-    "a string",
-    (given) => typeof given === "string" && !LONE_SURROGATE.test(given)
-  ],
+  [ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
   [ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
@@ -8741,7 +8738,6 @@ var SCALARS = {
   [ScalarType.INT64]: LONG_NUMBER,
   [ScalarType.UINT64]: LONG_NUMBER
 };
-var LONE_SURROGATE = /\p{Surrogate}/u;
 function wrongType(path, given, fix) {
   const isBrokenText = typeof given === "string" && fix === "a string";
   return isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;

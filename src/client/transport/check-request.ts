@@ -72,10 +72,7 @@ const LONG_NUMBER: Scalar = [
 ];
 
 const SCALARS: Partial<Record<ScalarType, Scalar>> = {
-  [ScalarType.STRING]: [
-    "a string",
-    (given) => typeof given === "string" && !LONE_SURROGATE.test(given),
-  ],
+  [ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
   [ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1,
@@ -84,8 +81,6 @@ const SCALARS: Partial<Record<ScalarType, Scalar>> = {
   [ScalarType.INT64]: LONG_NUMBER,
   [ScalarType.UINT64]: LONG_NUMBER,
 };
-
-const LONE_SURROGATE = /\p{Surrogate}/u;
 
 function wrongType(path: string, given: unknown, fix: string): string {
   const isBrokenText = typeof given === "string" && fix === "a string";

@@ -158,10 +158,9 @@ function checkReleases(nodes: readonly NodeReport[]): Finding {
   const reporting = nodes.filter(({ condition, error }) => condition !== undefined || error !== "");
   const releases = Map.groupBy(reporting, ({ condition }) => condition?.release || "unknown");
   const views = [...releases].map(([release, running]) => `${release} at ${addressesOf(running)}`);
-  const isMixed = releases.size > 1;
-  if (isMixed && [...releases.keys()].some(isUnsupported))
+  if ([...releases.keys()].some(isUnsupported))
     return failed("releases", views.join(", "), `update or stop the nodes before ${LAST_RELEASE}`);
-  if (!isMixed) return passed("releases", `${[...releases.keys()].join()} everywhere`);
+  if (releases.size <= 1) return passed("releases", `${[...releases.keys()].join()} everywhere`);
   return passed("releases", `warning: ${views.join(", ")}: finish the update`);
 }
 

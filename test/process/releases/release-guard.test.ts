@@ -44,7 +44,15 @@ test(
       [await LAST_RELEASE.binary()],
     ];
     const first = await serve(folder, [], unsupported);
-    const doctor = await cli(["doctor", "--store", `sqlite:${folder}/hedgerow.db`]);
+    const doctor = await cli([
+      "doctor",
+      "--store",
+      `sqlite:${folder}/hedgerow.db`,
+      "--http-addr",
+      new URL(first.url).host,
+      "--peer-addr",
+      first.peer,
+    ]);
     expect(doctor.stdout).toMatch(/^FAIL +releases +0\.10\.0 at .*before 0\.11\.0$/m);
     const updated = await serve(folder, [], last);
     const refusal = await refusalOf(folder, PROGRAM);

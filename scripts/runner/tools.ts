@@ -121,7 +121,6 @@ const TOOLS = {
   pgrep: debian("procps", "pgrep"),
   postgres15: debian("postgresql-15", "/usr/lib/postgresql/15/bin/postgres"),
   prometheus: debian("prometheus", "promtool"),
-  "python-venv": debian("python3-venv", "/usr/lib/python3.11/ensurepip/__init__.py"),
   qemu: debian("qemu-user", "qemu-aarch64"),
   redis: debian("redis-server"),
   strace: debian("strace"),

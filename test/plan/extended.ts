@@ -61,7 +61,7 @@ const SLOW_PROCESSES = inFolder(
   "browser/{alarms,clients,dev,operate}",
 );
 const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");
-const OLDER_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];
+const RELEASED_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];
 const SPANNER = [
   "test/contract/emulator/",
   "test/unit/store/spanner/emulator/",
@@ -146,7 +146,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   INSTALLERS,
   SLOW_PROCESSES,
   FRAMEWORKS,
-  OLDER_NODES,
+  RELEASED_NODES,
   SPANNER,
   ATTACH_STOPS,
   SCOPED_CLIENTS,
@@ -387,7 +387,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   compatibility: {
     files: [
       ...inFolder("process", "releases/*", "released-holds"),
-      ...OLDER_NODES,
+      ...RELEASED_NODES,
       ...inFolder("repo/package", "released", "types"),
       "test/values/values.test.ts",
       "test/unit/node/slow/released.test.ts",
@@ -414,7 +414,6 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
       "envoy",
       "buildah",
       "docker-compose",
-      "python-venv",
       "strace",
       "systemd-analyze",
       ...CLUSTER_NEEDS,
@@ -579,7 +578,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     isTimed: true,
   },
   measured: {
-    // clients.test.ts is here since one Go test of an older release allows a node only 250 ms.
+    // clients.test.ts is here since one Go test of the last release allows a node only 250 ms.
     files: [MEASURED, "test/process/releases/clients.test.ts"],
     except: LONG_LOADS,
     wholeFiles: ALL_FILES,

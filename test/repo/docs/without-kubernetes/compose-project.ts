@@ -188,10 +188,19 @@ interface ServiceImage {
   readonly command: readonly string[];
 }
 
+/** Returns a Python that the service's user may run. One outside /usr may lie in root's home, and is copied. */
+async function publicPython(): Promise<string> {
+  const prefix = (await $`python3 -c ${"import sys; print(sys.base_prefix)"}`.text()).trim();
+  if (prefix.startsWith("/usr")) return join(prefix, "bin/python3");
+  const copy = await publicFolder();
+  await $`sh -c ${'cp -a "$0"/bin "$0"/lib "$1"'} ${prefix} ${copy}`;
+  return join(copy, "bin/python3");
+}
+
 /** Follows a Dockerfile whose base is Python. A virtual environment stands for the base. */
 async function buildServiceImage(dockerfile: string): Promise<ServiceImage> {
   const [folder, base] = [await publicFolder(), await publicFolder()];
-  await $`/usr/bin/python3 -m venv ${base}`;
+  await $`${await publicPython()} -m venv ${base}`;
   const path = `${join(base, "bin")}:${HOST_PATH}`;
   const text = await readFile(join(ROOT, dockerfile), "utf8");
   const argumentsOf = (instruction: string) =>

@@ -188,9 +188,11 @@ describe.each([OLDEST, NEWEST])("Django $django", (version) => {
     );
   }
 
-  shopTest("the tests pass with --parallel, and twice with --keepdb", async (shop) => {
+  shopTest("the tests pass twice with --keepdb, on 6.1 in parallel", async (shop) => {
     const connections = await addAppTests(shop);
-    for (const flags of ["--parallel 2 --keepdb", "--keepdb --reverse"])
+    // Django 5.2's parallel runner does not support the forkserver with which Python 3.15 starts its processes.
+    const parallel = version === OLDEST ? "" : "--parallel 2 ";
+    for (const flags of [`${parallel}--keepdb`, "--keepdb --reverse"])
       expect(await shop.run(`python manage.py test ${flags}`)).toContain(`Ran ${APP_TESTS} tests`);
     await shop.run("python manage.py makemigrations --check");
     expect(connections()).toBe(0);

@@ -75,8 +75,19 @@ func startProxy(t *testing.T, address string) *proxy {
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	method := path.Base(r.URL.Path)
+	counted := method
+	// Renewals come by the clock, and are counted apart from the batches of calls.
+	if method == "BatchClaims" {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return // the client has left
+		}
+		if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, []byte("RenewClaims")) {
+			counted = "RenewClaims"
+		}
+	}
 	p.mu.Lock()
-	p.counts[method]++
+	p.counts[counted]++
 	p.mu.Unlock()
 	if serve := p.serveBatch.Load(); serve != nil && strings.HasPrefix(method, "Batch") {
 		(*serve)(w, r)
@@ -210,12 +221,7 @@ func TestQueuedCallsShareOneRequestOfTheirKind(t *testing.T) {
 	must(other.TryLock(ctx, nameOf(t, 0)))
 	must(other.Semaphore(nameOf(t, 1), 1).TryAcquire(ctx))
 	requests := p.requests()
-	singles := requests["AcquireLock"] + requests["AcquireSemaphore"] + requests["ReleaseLock"] + requests["ReleaseSemaphore"]
-	expect(t, singles, "0")
-	// The acquisitions and the releases have one batch each. On a slow machine a few renewals come between them.
-	if batches := requests["BatchClaims"]; batches < 2 || batches >= 20 {
-		t.Errorf("40 calls have made %d batches", batches)
-	}
+	expect(t, []int{requests["BatchClaims"], requests["ReleaseLock"], requests["ReleaseSemaphore"]}, "[2 0 0]")
 }
 
 func TestConcurrentCallersShareRequestsUnlessDisabled(t *testing.T) {

@@ -432,6 +432,11 @@ type MethodExamples = {
   getActor: Methods["getActor"];
   /**
    * @example
+   * for (const { key, name, worker } of (await client.listRunningSteps({})).steps) console.log(key, name, worker);
+   */
+  listRunningSteps: Methods["listRunningSteps"];
+  /**
+   * @example
    * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
    *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
    * }

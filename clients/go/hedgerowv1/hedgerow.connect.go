@@ -249,6 +249,9 @@ const (
 	ScheduleServiceSharedSchedulesProcedure = "/hedgerow.v1.ScheduleService/SharedSchedules"
 	// ActorServiceGetActorProcedure is the fully-qualified name of the ActorService's GetActor RPC.
 	ActorServiceGetActorProcedure = "/hedgerow.v1.ActorService/GetActor"
+	// ActorServiceListRunningStepsProcedure is the fully-qualified name of the ActorService's
+	// ListRunningSteps RPC.
+	ActorServiceListRunningStepsProcedure = "/hedgerow.v1.ActorService/ListRunningSteps"
 	// ActorServiceChangeAlarmProcedure is the fully-qualified name of the ActorService's ChangeAlarm
 	// RPC.
 	ActorServiceChangeAlarmProcedure = "/hedgerow.v1.ActorService/ChangeAlarm"
@@ -3215,8 +3218,12 @@ func (UnimplementedScheduleServiceHandler) SharedSchedules(context.Context, *Sha
 
 // ActorServiceClient is a client for the hedgerow.v1.ActorService service.
 type ActorServiceClient interface {
-	// Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+	// Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+	// needs no owner or leader.
 	GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error)
+	// Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+	// waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
+	ListRunningSteps(context.Context, *ListRunningStepsRequest) (*ListRunningStepsResponse, error)
 	// Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
 	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
 	// node stores the change.
@@ -3257,6 +3264,12 @@ func NewActorServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(actorServiceMethods.ByName("GetActor")),
 			connect.WithClientOptions(opts...),
 		),
+		listRunningSteps: connect.NewClient[ListRunningStepsRequest, ListRunningStepsResponse](
+			httpClient,
+			baseURL+ActorServiceListRunningStepsProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("ListRunningSteps")),
+			connect.WithClientOptions(opts...),
+		),
 		changeAlarm: connect.NewClient[ChangeAlarmRequest, ChangeAlarmResponse](
 			httpClient,
 			baseURL+ActorServiceChangeAlarmProcedure,
@@ -3274,14 +3287,24 @@ func NewActorServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 
 // actorServiceClient implements ActorServiceClient.
 type actorServiceClient struct {
-	getActor    *connect.Client[GetActorRequest, GetActorResponse]
-	changeAlarm *connect.Client[ChangeAlarmRequest, ChangeAlarmResponse]
-	eraseActor  *connect.Client[EraseActorRequest, EraseActorResponse]
+	getActor         *connect.Client[GetActorRequest, GetActorResponse]
+	listRunningSteps *connect.Client[ListRunningStepsRequest, ListRunningStepsResponse]
+	changeAlarm      *connect.Client[ChangeAlarmRequest, ChangeAlarmResponse]
+	eraseActor       *connect.Client[EraseActorRequest, EraseActorResponse]
 }
 
 // GetActor calls hedgerow.v1.ActorService.GetActor.
 func (c *actorServiceClient) GetActor(ctx context.Context, req *GetActorRequest) (*GetActorResponse, error) {
 	response, err := c.getActor.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ListRunningSteps calls hedgerow.v1.ActorService.ListRunningSteps.
+func (c *actorServiceClient) ListRunningSteps(ctx context.Context, req *ListRunningStepsRequest) (*ListRunningStepsResponse, error) {
+	response, err := c.listRunningSteps.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -3308,8 +3331,12 @@ func (c *actorServiceClient) EraseActor(ctx context.Context, req *EraseActorRequ
 
 // ActorServiceHandler is an implementation of the hedgerow.v1.ActorService service.
 type ActorServiceHandler interface {
-	// Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+	// Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+	// needs no owner or leader.
 	GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error)
+	// Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+	// waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
+	ListRunningSteps(context.Context, *ListRunningStepsRequest) (*ListRunningStepsResponse, error)
 	// Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
 	// then stores the change. It fires no due alarm first, and calls no handler. While the key has no owner, the called
 	// node stores the change.
@@ -3346,6 +3373,12 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(actorServiceMethods.ByName("GetActor")),
 		connect.WithHandlerOptions(opts...),
 	)
+	actorServiceListRunningStepsHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceListRunningStepsProcedure,
+		svc.ListRunningSteps,
+		connect.WithSchema(actorServiceMethods.ByName("ListRunningSteps")),
+		connect.WithHandlerOptions(opts...),
+	)
 	actorServiceChangeAlarmHandler := connect.NewUnaryHandlerSimple(
 		ActorServiceChangeAlarmProcedure,
 		svc.ChangeAlarm,
@@ -3362,6 +3395,8 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 		switch r.URL.Path {
 		case ActorServiceGetActorProcedure:
 			actorServiceGetActorHandler.ServeHTTP(w, r)
+		case ActorServiceListRunningStepsProcedure:
+			actorServiceListRunningStepsHandler.ServeHTTP(w, r)
 		case ActorServiceChangeAlarmProcedure:
 			actorServiceChangeAlarmHandler.ServeHTTP(w, r)
 		case ActorServiceEraseActorProcedure:
@@ -3377,6 +3412,10 @@ type UnimplementedActorServiceHandler struct{}
 
 func (UnimplementedActorServiceHandler) GetActor(context.Context, *GetActorRequest) (*GetActorResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.GetActor is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) ListRunningSteps(context.Context, *ListRunningStepsRequest) (*ListRunningStepsResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.ListRunningSteps is not implemented"))
 }
 
 func (UnimplementedActorServiceHandler) ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error) {

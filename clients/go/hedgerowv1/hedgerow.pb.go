@@ -8301,7 +8301,9 @@ type AlarmStatus struct {
 	// Absent or empty: the alarm without a name.
 	Name *string `protobuf:"bytes,6,opt,name=name,proto3,oneof" json:"name,omitempty"`
 	// Whether the alarm has failed twice or more, and is not yet in ALARM_PHASE_FAILED.
-	Retrying      *bool `protobuf:"varint,7,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
+	Retrying *bool `protobuf:"varint,7,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
+	// The attempt that runs now, whatever the `phase`. Show such an alarm as running. Since 0.12.0.
+	Running       *RunningStep `protobuf:"bytes,8,opt,name=running,proto3,oneof" json:"running,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8383,6 +8385,13 @@ func (x *AlarmStatus) GetRetrying() bool {
 		return *x.Retrying
 	}
 	return false
+}
+
+func (x *AlarmStatus) GetRunning() *RunningStep {
+	if x != nil {
+		return x.Running
+	}
+	return nil
 }
 
 type RetryAlarmsRequest struct {
@@ -8619,7 +8628,11 @@ type GetActorResponse struct {
 	// Address of the key's owner, as the called node knows it. Empty if the key has no owner.
 	Owner string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Absent if the key has no owner, or if its owner has not responded quickly.
-	Declared      *DeclaredAlarms `protobuf:"bytes,4,opt,name=declared,proto3,oneof" json:"declared,omitempty"`
+	Declared *DeclaredAlarms `protobuf:"bytes,4,opt,name=declared,proto3,oneof" json:"declared,omitempty"`
+	// Oldest first. A key has several only if a handler has outlasted its step, as after a move of the key. Since 0.12.0.
+	Running []*RunningStep `protobuf:"bytes,5,rep,name=running,proto3" json:"running,omitempty"`
+	// The asked nodes whose steps are missing in `running`.
+	Unreported    []*UnreportedNode `protobuf:"bytes,6,rep,name=unreported,proto3" json:"unreported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8682,6 +8695,430 @@ func (x *GetActorResponse) GetDeclared() *DeclaredAlarms {
 	return nil
 }
 
+func (x *GetActorResponse) GetRunning() []*RunningStep {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
+func (x *GetActorResponse) GetUnreported() []*UnreportedNode {
+	if x != nil {
+		return x.Unreported
+	}
+	return nil
+}
+
+// A step of an actor that has begun, and has not ended.
+type RunningStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// `call`, `alarm` or `queued_call`. Later releases may add kinds.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The method, or the alarm's name. Empty for a message without a method, for the alarm without a name, and while the
+	// owner has not read it yet.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// `handler`: it runs in its handler. `worker`: it waits for a worker, or for a free thread. `slot`: it waits for the
+	// limit on concurrent alarms and queued calls. `database`: it waits for a read or a commit.
+	Stage string `protobuf:"bytes,4,opt,name=stage,proto3" json:"stage,omitempty"`
+	// Name of the process that has the step, by default its host and process id. Empty while no process has it, and for a
+	// scope that may not write the key.
+	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Address of the key's owner. Empty if no owner awaits the handler any more.
+	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Time since the step began, without its wait for the key's previous step.
+	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
+	// Number of calls that wait at the owner for the step's end. Queued calls are not counted.
+	WaitingCalls uint32 `protobuf:"varint,8,opt,name=waiting_calls,json=waitingCalls,proto3" json:"waiting_calls,omitempty"`
+	// Whether the handler still runs although its signal has aborted, as after its caller's timeout.
+	IsAbandoned bool `protobuf:"varint,9,opt,name=is_abandoned,json=isAbandoned,proto3" json:"is_abandoned,omitempty"`
+	// Where the key's handlers run. `worker`: in a process of a node with `--workers`. `sidecar`: in another attached
+	// process. `callback`: behind `--on-key`. `library`: in the owner's own process.
+	Deployment string `protobuf:"bytes,10,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	// The id of a queued call. Empty for other kinds.
+	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
+	// The time that its handler may take: the caller's timeout, or the alarm's. Absent before the handler's call.
+	Timeout       *durationpb.Duration `protobuf:"bytes,12,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunningStep) Reset() {
+	*x = RunningStep{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunningStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunningStep) ProtoMessage() {}
+
+func (x *RunningStep) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunningStep.ProtoReflect.Descriptor instead.
+func (*RunningStep) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+}
+
+func (x *RunningStep) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RunningStep) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RunningStep) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RunningStep) GetStage() string {
+	if x != nil {
+		return x.Stage
+	}
+	return ""
+}
+
+func (x *RunningStep) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *RunningStep) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *RunningStep) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *RunningStep) GetWaitingCalls() uint32 {
+	if x != nil {
+		return x.WaitingCalls
+	}
+	return 0
+}
+
+func (x *RunningStep) GetIsAbandoned() bool {
+	if x != nil {
+		return x.IsAbandoned
+	}
+	return false
+}
+
+func (x *RunningStep) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *RunningStep) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RunningStep) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+// A node that has not said which steps it runs.
+type UnreportedNode struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `host:port` of the node's peer listener.
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// `silent`: it has not responded in time. `unreachable`: the call has failed. `older`: it runs 0.11.0.
+	Cause         string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnreportedNode) Reset() {
+	*x = UnreportedNode{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnreportedNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnreportedNode) ProtoMessage() {}
+
+func (x *UnreportedNode) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnreportedNode.ProtoReflect.Descriptor instead.
+func (*UnreportedNode) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+}
+
+func (x *UnreportedNode) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *UnreportedNode) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+type ListRunningStepsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the steps of keys that begin with this text. Empty: all.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Maximum steps by age, by waiting calls, and maximum full workers. At most 1,000. 0: 20.
+	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRunningStepsRequest) Reset() {
+	*x = ListRunningStepsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRunningStepsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRunningStepsRequest) ProtoMessage() {}
+
+func (x *ListRunningStepsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRunningStepsRequest.ProtoReflect.Descriptor instead.
+func (*ListRunningStepsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *ListRunningStepsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ListRunningStepsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListRunningStepsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The oldest steps, and those with the most waiting calls. Oldest first.
+	Steps []*RunningStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	// Number of all running steps, including those beyond the limit.
+	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// The one with the oldest step first. A scope sees only the workers of prefixes that it may write.
+	FullWorkers   []*FullWorker     `protobuf:"bytes,3,rep,name=full_workers,json=fullWorkers,proto3" json:"full_workers,omitempty"`
+	Unreported    []*UnreportedNode `protobuf:"bytes,4,rep,name=unreported,proto3" json:"unreported,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRunningStepsResponse) Reset() {
+	*x = ListRunningStepsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRunningStepsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRunningStepsResponse) ProtoMessage() {}
+
+func (x *ListRunningStepsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRunningStepsResponse.ProtoReflect.Descriptor instead.
+func (*ListRunningStepsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+}
+
+func (x *ListRunningStepsResponse) GetSteps() []*RunningStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *ListRunningStepsResponse) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ListRunningStepsResponse) GetFullWorkers() []*FullWorker {
+	if x != nil {
+		return x.FullWorkers
+	}
+	return nil
+}
+
+func (x *ListRunningStepsResponse) GetUnreported() []*UnreportedNode {
+	if x != nil {
+		return x.Unreported
+	}
+	return nil
+}
+
+// An attached process in which steps take all threads for handlers.
+type FullWorker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// See `RunningStep.worker`.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Number of the handlers that it can run at once.
+	Capacity uint32 `protobuf:"varint,2,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	// Number of its steps whose signals have aborted.
+	Abandoned uint32 `protobuf:"varint,3,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
+	// Its oldest step.
+	Oldest *RunningStep `protobuf:"bytes,4,opt,name=oldest,proto3" json:"oldest,omitempty"`
+	// Time for which each of the steps that fill it has run at least.
+	FullFor       *durationpb.Duration `protobuf:"bytes,5,opt,name=full_for,json=fullFor,proto3" json:"full_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FullWorker) Reset() {
+	*x = FullWorker{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FullWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FullWorker) ProtoMessage() {}
+
+func (x *FullWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FullWorker.ProtoReflect.Descriptor instead.
+func (*FullWorker) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+}
+
+func (x *FullWorker) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *FullWorker) GetCapacity() uint32 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *FullWorker) GetAbandoned() uint32 {
+	if x != nil {
+		return x.Abandoned
+	}
+	return 0
+}
+
+func (x *FullWorker) GetOldest() *RunningStep {
+	if x != nil {
+		return x.Oldest
+	}
+	return nil
+}
+
+func (x *FullWorker) GetFullFor() *durationpb.Duration {
+	if x != nil {
+		return x.FullFor
+	}
+	return nil
+}
+
 // The alarms that the service of an actor's owner has handlers for. ChangeAlarm sets no other alarm.
 type DeclaredAlarms struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8693,7 +9130,7 @@ type DeclaredAlarms struct {
 
 func (x *DeclaredAlarms) Reset() {
 	*x = DeclaredAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8705,7 +9142,7 @@ func (x *DeclaredAlarms) String() string {
 func (*DeclaredAlarms) ProtoMessage() {}
 
 func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8718,7 +9155,7 @@ func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclaredAlarms.ProtoReflect.Descriptor instead.
 func (*DeclaredAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DeclaredAlarms) GetNames() []string {
@@ -8748,7 +9185,7 @@ type ChangeAlarmRequest struct {
 
 func (x *ChangeAlarmRequest) Reset() {
 	*x = ChangeAlarmRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8760,7 +9197,7 @@ func (x *ChangeAlarmRequest) String() string {
 func (*ChangeAlarmRequest) ProtoMessage() {}
 
 func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8773,7 +9210,7 @@ func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ChangeAlarmRequest) GetKey() string {
@@ -8867,7 +9304,7 @@ type ChangeAlarmResponse struct {
 
 func (x *ChangeAlarmResponse) Reset() {
 	*x = ChangeAlarmResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8879,7 +9316,7 @@ func (x *ChangeAlarmResponse) String() string {
 func (*ChangeAlarmResponse) ProtoMessage() {}
 
 func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8892,7 +9329,7 @@ func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ChangeAlarmResponse) GetChanged() bool {
@@ -8938,7 +9375,7 @@ type EraseActorRequest struct {
 
 func (x *EraseActorRequest) Reset() {
 	*x = EraseActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8950,7 +9387,7 @@ func (x *EraseActorRequest) String() string {
 func (*EraseActorRequest) ProtoMessage() {}
 
 func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8963,7 +9400,7 @@ func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorRequest.ProtoReflect.Descriptor instead.
 func (*EraseActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *EraseActorRequest) GetKey() string {
@@ -9006,7 +9443,7 @@ type EraseActorResponse struct {
 
 func (x *EraseActorResponse) Reset() {
 	*x = EraseActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9018,7 +9455,7 @@ func (x *EraseActorResponse) String() string {
 func (*EraseActorResponse) ProtoMessage() {}
 
 func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9031,7 +9468,7 @@ func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorResponse.ProtoReflect.Descriptor instead.
 func (*EraseActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *EraseActorResponse) GetHadState() bool {
@@ -9077,7 +9514,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9089,7 +9526,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9102,7 +9539,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 type SchedulesResponse struct {
@@ -9115,7 +9552,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9127,7 +9564,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9140,7 +9577,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -9171,7 +9608,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9183,7 +9620,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9196,7 +9633,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -9277,7 +9714,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9289,7 +9726,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9302,7 +9739,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -9378,7 +9815,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9390,7 +9827,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9403,7 +9840,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -9423,7 +9860,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9435,7 +9872,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9448,7 +9885,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -9468,7 +9905,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9480,7 +9917,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9493,7 +9930,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -9513,7 +9950,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9525,7 +9962,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9538,7 +9975,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -9560,7 +9997,7 @@ type RepeatRunRequest struct {
 
 func (x *RepeatRunRequest) Reset() {
 	*x = RepeatRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9572,7 +10009,7 @@ func (x *RepeatRunRequest) String() string {
 func (*RepeatRunRequest) ProtoMessage() {}
 
 func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9585,7 +10022,7 @@ func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunRequest.ProtoReflect.Descriptor instead.
 func (*RepeatRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *RepeatRunRequest) GetName() string {
@@ -9612,7 +10049,7 @@ type RepeatRunResponse struct {
 
 func (x *RepeatRunResponse) Reset() {
 	*x = RepeatRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9624,7 +10061,7 @@ func (x *RepeatRunResponse) String() string {
 func (*RepeatRunResponse) ProtoMessage() {}
 
 func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9637,7 +10074,7 @@ func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunResponse.ProtoReflect.Descriptor instead.
 func (*RepeatRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *RepeatRunResponse) GetRun() *RunStatus {
@@ -9655,7 +10092,7 @@ type SharedSchedulesRequest struct {
 
 func (x *SharedSchedulesRequest) Reset() {
 	*x = SharedSchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9667,7 +10104,7 @@ func (x *SharedSchedulesRequest) String() string {
 func (*SharedSchedulesRequest) ProtoMessage() {}
 
 func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9680,7 +10117,7 @@ func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 type SharedSchedulesResponse struct {
@@ -9693,7 +10130,7 @@ type SharedSchedulesResponse struct {
 
 func (x *SharedSchedulesResponse) Reset() {
 	*x = SharedSchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9705,7 +10142,7 @@ func (x *SharedSchedulesResponse) String() string {
 func (*SharedSchedulesResponse) ProtoMessage() {}
 
 func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9718,7 +10155,7 @@ func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *SharedSchedulesResponse) GetSchedules() []*SharedSchedule {
@@ -9740,7 +10177,7 @@ type SharedSchedule struct {
 
 func (x *SharedSchedule) Reset() {
 	*x = SharedSchedule{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9752,7 +10189,7 @@ func (x *SharedSchedule) String() string {
 func (*SharedSchedule) ProtoMessage() {}
 
 func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9765,7 +10202,7 @@ func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedule.ProtoReflect.Descriptor instead.
 func (*SharedSchedule) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *SharedSchedule) GetName() string {
@@ -9792,7 +10229,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9804,7 +10241,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9817,7 +10254,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -9837,7 +10274,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9849,7 +10286,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9862,7 +10299,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -9882,7 +10319,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9894,7 +10331,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9907,7 +10344,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -9927,7 +10364,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9939,7 +10376,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9952,7 +10389,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -9972,7 +10409,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9984,7 +10421,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9997,7 +10434,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -10015,7 +10452,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10027,7 +10464,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10040,7 +10477,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 type AcquireRunRequest struct {
@@ -10082,7 +10519,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10094,7 +10531,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10107,7 +10544,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -10222,7 +10659,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10234,7 +10671,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10247,7 +10684,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -10303,7 +10740,7 @@ type AwaitRunsRequest struct {
 
 func (x *AwaitRunsRequest) Reset() {
 	*x = AwaitRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10315,7 +10752,7 @@ func (x *AwaitRunsRequest) String() string {
 func (*AwaitRunsRequest) ProtoMessage() {}
 
 func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10328,7 +10765,7 @@ func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AwaitRunsRequest) GetSchedules() []*AcquireRunRequest {
@@ -10348,7 +10785,7 @@ type AwaitRunsResponse struct {
 
 func (x *AwaitRunsResponse) Reset() {
 	*x = AwaitRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10360,7 +10797,7 @@ func (x *AwaitRunsResponse) String() string {
 func (*AwaitRunsResponse) ProtoMessage() {}
 
 func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10373,7 +10810,7 @@ func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AwaitRunsResponse) GetDue() []uint32 {
@@ -10397,7 +10834,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10409,7 +10846,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10422,7 +10859,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -10459,7 +10896,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10471,7 +10908,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10484,7 +10921,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -10511,7 +10948,7 @@ type RenewRunsRequest struct {
 
 func (x *RenewRunsRequest) Reset() {
 	*x = RenewRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10523,7 +10960,7 @@ func (x *RenewRunsRequest) String() string {
 func (*RenewRunsRequest) ProtoMessage() {}
 
 func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10536,7 +10973,7 @@ func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RenewRunsRequest) GetRuns() []*RenewRunRequest {
@@ -10556,7 +10993,7 @@ type RenewRunsResponse struct {
 
 func (x *RenewRunsResponse) Reset() {
 	*x = RenewRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10568,7 +11005,7 @@ func (x *RenewRunsResponse) String() string {
 func (*RenewRunsResponse) ProtoMessage() {}
 
 func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10581,7 +11018,7 @@ func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RenewRunsResponse) GetRenewals() []*RunRenewal {
@@ -10608,7 +11045,7 @@ type RunRenewal struct {
 
 func (x *RunRenewal) Reset() {
 	*x = RunRenewal{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10620,7 +11057,7 @@ func (x *RunRenewal) String() string {
 func (*RunRenewal) ProtoMessage() {}
 
 func (x *RunRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10633,7 +11070,7 @@ func (x *RunRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRenewal.ProtoReflect.Descriptor instead.
 func (*RunRenewal) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunRenewal) GetLease() *durationpb.Duration {
@@ -10685,7 +11122,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10697,7 +11134,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10710,7 +11147,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -10758,7 +11195,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10770,7 +11207,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10783,7 +11220,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -10808,7 +11245,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10820,7 +11257,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10833,7 +11270,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -10871,7 +11308,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10883,7 +11320,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10896,7 +11333,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -10935,7 +11372,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10947,7 +11384,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10960,7 +11397,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -11021,7 +11458,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11033,7 +11470,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11046,7 +11483,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -11167,7 +11604,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11179,7 +11616,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11192,7 +11629,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -11227,7 +11664,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11239,7 +11676,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11252,7 +11689,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -11280,7 +11717,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11292,7 +11729,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11305,7 +11742,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -11331,7 +11768,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11343,7 +11780,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11356,7 +11793,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -11374,7 +11811,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11386,7 +11823,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11399,7 +11836,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 type SpillStatsRequest struct {
@@ -11412,7 +11849,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11424,7 +11861,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11437,7 +11874,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -11456,7 +11893,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11468,7 +11905,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11481,7 +11918,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -11502,7 +11939,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11514,7 +11951,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11527,7 +11964,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -11553,7 +11990,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11565,7 +12002,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11578,7 +12015,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -11598,7 +12035,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11610,7 +12047,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11623,7 +12060,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -11642,7 +12079,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11654,7 +12091,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11667,7 +12104,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -11694,7 +12131,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11706,7 +12143,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11719,7 +12156,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -11760,7 +12197,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11772,7 +12209,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11785,7 +12222,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -11809,7 +12246,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11821,7 +12258,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11834,7 +12271,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -11870,7 +12307,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11882,7 +12319,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11895,7 +12332,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -11922,7 +12359,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11934,7 +12371,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11947,7 +12384,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -11965,7 +12402,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11977,7 +12414,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11990,7 +12427,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 type BatchReadsRequest struct {
@@ -12003,7 +12440,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12015,7 +12452,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12028,7 +12465,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -12048,7 +12485,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12060,7 +12497,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12073,7 +12510,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -12093,7 +12530,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12105,7 +12542,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12118,7 +12555,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -12138,7 +12575,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12150,7 +12587,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12163,7 +12600,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -12183,7 +12620,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12195,7 +12632,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12208,7 +12645,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -12228,7 +12665,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12240,7 +12677,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12253,7 +12690,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -12277,7 +12714,7 @@ type RenewClaimsRequest struct {
 
 func (x *RenewClaimsRequest) Reset() {
 	*x = RenewClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12289,7 +12726,7 @@ func (x *RenewClaimsRequest) String() string {
 func (*RenewClaimsRequest) ProtoMessage() {}
 
 func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12302,7 +12739,7 @@ func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsRequest.ProtoReflect.Descriptor instead.
 func (*RenewClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *RenewClaimsRequest) GetLocks() []*AcquireLockRequest {
@@ -12336,7 +12773,7 @@ type RenewClaimsResponse struct {
 
 func (x *RenewClaimsResponse) Reset() {
 	*x = RenewClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12348,7 +12785,7 @@ func (x *RenewClaimsResponse) String() string {
 func (*RenewClaimsResponse) ProtoMessage() {}
 
 func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12361,7 +12798,7 @@ func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsResponse.ProtoReflect.Descriptor instead.
 func (*RenewClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *RenewClaimsResponse) GetLease() *durationpb.Duration {
@@ -12411,7 +12848,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12423,7 +12860,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12436,7 +12873,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -12491,7 +12928,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12503,7 +12940,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12516,7 +12953,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -12600,7 +13037,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12612,7 +13049,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12625,7 +13062,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -12671,7 +13108,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12683,7 +13120,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12696,7 +13133,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -12743,7 +13180,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12755,7 +13192,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12768,7 +13205,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -12803,7 +13240,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12815,7 +13252,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12828,7 +13265,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -12896,7 +13333,7 @@ type MethodNames struct {
 
 func (x *MethodNames) Reset() {
 	*x = MethodNames{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12908,7 +13345,7 @@ func (x *MethodNames) String() string {
 func (*MethodNames) ProtoMessage() {}
 
 func (x *MethodNames) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12921,7 +13358,7 @@ func (x *MethodNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MethodNames.ProtoReflect.Descriptor instead.
 func (*MethodNames) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *MethodNames) GetNames() []string {
@@ -12941,7 +13378,7 @@ type NamedAlarmHandlers struct {
 
 func (x *NamedAlarmHandlers) Reset() {
 	*x = NamedAlarmHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12953,7 +13390,7 @@ func (x *NamedAlarmHandlers) String() string {
 func (*NamedAlarmHandlers) ProtoMessage() {}
 
 func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12966,7 +13403,7 @@ func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandlers.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *NamedAlarmHandlers) GetHandlers() []*NamedAlarmHandler {
@@ -12996,7 +13433,7 @@ type NamedAlarmHandler struct {
 
 func (x *NamedAlarmHandler) Reset() {
 	*x = NamedAlarmHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13008,7 +13445,7 @@ func (x *NamedAlarmHandler) String() string {
 func (*NamedAlarmHandler) ProtoMessage() {}
 
 func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13021,7 +13458,7 @@ func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandler.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *NamedAlarmHandler) GetName() string {
@@ -13094,7 +13531,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13106,7 +13543,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13119,7 +13556,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -13234,7 +13671,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13246,7 +13683,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13259,7 +13696,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -13322,7 +13759,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13334,7 +13771,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13347,7 +13784,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -13401,7 +13838,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13413,7 +13850,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13426,7 +13863,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -13491,7 +13928,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13503,7 +13940,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13516,7 +13953,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -13559,7 +13996,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13571,7 +14008,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13584,7 +14021,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -13658,7 +14095,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13670,7 +14107,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13683,7 +14120,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -13725,7 +14162,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13737,7 +14174,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13750,7 +14187,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -13830,7 +14267,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13842,7 +14279,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13855,7 +14292,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -13986,7 +14423,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13998,7 +14435,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14011,7 +14448,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -14060,7 +14497,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14072,7 +14509,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14085,7 +14522,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -14154,7 +14591,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14166,7 +14603,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14179,7 +14616,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -14200,7 +14637,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14212,7 +14649,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14225,7 +14662,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -14264,7 +14701,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14276,7 +14713,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14289,7 +14726,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *StepChange) GetState() string {
@@ -14344,7 +14781,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14356,7 +14793,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14369,7 +14806,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -14393,7 +14830,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14405,7 +14842,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14418,7 +14855,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -14462,7 +14899,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14474,7 +14911,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14487,7 +14924,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *Rejection) GetCode() string {
@@ -14516,7 +14953,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14528,7 +14965,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14541,7 +14978,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -14586,7 +15023,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14598,7 +15035,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14611,7 +15048,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -14716,7 +15153,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14728,7 +15165,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14741,7 +15178,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
 }
 
 type DetachRequest struct {
@@ -14756,7 +15193,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14768,7 +15205,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14781,7 +15218,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -14806,7 +15243,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14818,7 +15255,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14831,7 +15268,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
 }
 
 type LookUpSharderRequest struct {
@@ -14847,7 +15284,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14859,7 +15296,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14872,7 +15309,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -14906,7 +15343,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14918,7 +15355,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14931,7 +15368,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -14975,7 +15412,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14987,7 +15424,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15000,7 +15437,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -15100,7 +15537,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15112,7 +15549,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15125,7 +15562,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -15173,7 +15610,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15185,7 +15622,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15198,7 +15635,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -15224,7 +15661,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15236,7 +15673,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15249,7 +15686,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -15291,7 +15728,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15303,7 +15740,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15316,7 +15753,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -15341,7 +15778,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15353,7 +15790,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15366,7 +15803,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -15415,7 +15852,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15427,7 +15864,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15440,7 +15877,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -15517,7 +15954,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15529,7 +15966,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15542,7 +15979,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -15592,7 +16029,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15604,7 +16041,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15617,7 +16054,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -15658,7 +16095,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15670,7 +16107,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15683,7 +16120,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -15755,7 +16192,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15767,7 +16204,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15780,7 +16217,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -15830,7 +16267,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15842,7 +16279,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15855,7 +16292,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -15885,7 +16322,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15897,7 +16334,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15910,7 +16347,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -15937,7 +16374,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15949,7 +16386,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15962,7 +16399,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -15990,7 +16427,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16002,7 +16439,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16015,7 +16452,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -16064,7 +16501,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16076,7 +16513,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16089,7 +16526,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -16109,7 +16546,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16121,7 +16558,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16134,7 +16571,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -16157,7 +16594,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16169,7 +16606,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16182,7 +16619,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -16856,7 +17293,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\t_retrying\"V\n" +
 	"\x0eAlarmsResponse\x120\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x80\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xc5\x02\n" +
 	"\vAlarmStatus\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n" +
@@ -16864,9 +17301,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\battempts\x18\x04 \x01(\rR\battempts\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12\x17\n" +
 	"\x04name\x18\x06 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n" +
-	"\bretrying\x18\a \x01(\bH\x01R\bretrying\x88\x01\x01B\a\n" +
+	"\bretrying\x18\a \x01(\bH\x01R\bretrying\x88\x01\x01\x127\n" +
+	"\arunning\x18\b \x01(\v2\x18.hedgerow.v1.RunningStepH\x02R\arunning\x88\x01\x01B\a\n" +
 	"\x05_nameB\v\n" +
-	"\t_retrying\"m\n" +
+	"\t_retryingB\n" +
+	"\n" +
+	"\b_running\"m\n" +
 	"\x12RetryAlarmsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1d\n" +
@@ -16883,13 +17323,53 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\"#\n" +
 	"\x0fGetActorRequest\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\xcf\x01\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\xc0\x02\n" +
 	"\x10GetActorResponse\x12(\n" +
 	"\x05state\x18\x01 \x01(\v2\x12.hedgerow.v1.EntryR\x05state\x120\n" +
 	"\x06alarms\x18\x02 \x03(\v2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\tR\x05owner\x12<\n" +
-	"\bdeclared\x18\x04 \x01(\v2\x1b.hedgerow.v1.DeclaredAlarmsH\x00R\bdeclared\x88\x01\x01B\v\n" +
-	"\t_declared\"&\n" +
+	"\bdeclared\x18\x04 \x01(\v2\x1b.hedgerow.v1.DeclaredAlarmsH\x00R\bdeclared\x88\x01\x01\x122\n" +
+	"\arunning\x18\x05 \x03(\v2\x18.hedgerow.v1.RunningStepR\arunning\x12;\n" +
+	"\n" +
+	"unreported\x18\x06 \x03(\v2\x1b.hedgerow.v1.UnreportedNodeR\n" +
+	"unreportedB\v\n" +
+	"\t_declared\"\xe5\x02\n" +
+	"\vRunningStep\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05stage\x18\x04 \x01(\tR\x05stage\x12\x16\n" +
+	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n" +
+	"\x05owner\x18\x06 \x01(\tR\x05owner\x12+\n" +
+	"\x03age\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03age\x12#\n" +
+	"\rwaiting_calls\x18\b \x01(\rR\fwaitingCalls\x12!\n" +
+	"\fis_abandoned\x18\t \x01(\bR\visAbandoned\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\n" +
+	" \x01(\tR\n" +
+	"deployment\x12\x0e\n" +
+	"\x02id\x18\v \x01(\tR\x02id\x123\n" +
+	"\atimeout\x18\f \x01(\v2\x19.google.protobuf.DurationR\atimeout\"@\n" +
+	"\x0eUnreportedNode\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\"G\n" +
+	"\x17ListRunningStepsRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xd9\x01\n" +
+	"\x18ListRunningStepsResponse\x12.\n" +
+	"\x05steps\x18\x01 \x03(\v2\x18.hedgerow.v1.RunningStepR\x05steps\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\x12:\n" +
+	"\ffull_workers\x18\x03 \x03(\v2\x17.hedgerow.v1.FullWorkerR\vfullWorkers\x12;\n" +
+	"\n" +
+	"unreported\x18\x04 \x03(\v2\x1b.hedgerow.v1.UnreportedNodeR\n" +
+	"unreported\"\xc2\x01\n" +
+	"\n" +
+	"FullWorker\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bcapacity\x18\x02 \x01(\rR\bcapacity\x12\x1c\n" +
+	"\tabandoned\x18\x03 \x01(\rR\tabandoned\x120\n" +
+	"\x06oldest\x18\x04 \x01(\v2\x18.hedgerow.v1.RunningStepR\x06oldest\x124\n" +
+	"\bfull_for\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\afullFor\"&\n" +
 	"\x0eDeclaredAlarms\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"\xa6\x01\n" +
 	"\x12ChangeAlarmRequest\x12\x10\n" +
@@ -17591,9 +18071,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tRenewRuns\x12\x1d.hedgerow.v1.RenewRunsRequest\x1a\x1e.hedgerow.v1.RenewRunsResponse2\xbb\x01\n" +
 	"\x0fScheduleService\x12J\n" +
 	"\tRepeatRun\x12\x1d.hedgerow.v1.RepeatRunRequest\x1a\x1e.hedgerow.v1.RepeatRunResponse\x12\\\n" +
-	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xf8\x01\n" +
+	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xd9\x02\n" +
 	"\fActorService\x12G\n" +
-	"\bGetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12P\n" +
+	"\bGetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12_\n" +
+	"\x10ListRunningSteps\x12$.hedgerow.v1.ListRunningStepsRequest\x1a%.hedgerow.v1.ListRunningStepsResponse\x12P\n" +
 	"\vChangeAlarm\x12\x1f.hedgerow.v1.ChangeAlarmRequest\x1a .hedgerow.v1.ChangeAlarmResponse\x12M\n" +
 	"\n" +
 	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse2\xf9\x03\n" +
@@ -17618,7 +18099,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 249)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 254)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -17749,136 +18230,141 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*SkippedKeys)(nil),                // 126: hedgerow.v1.SkippedKeys
 	(*GetActorRequest)(nil),            // 127: hedgerow.v1.GetActorRequest
 	(*GetActorResponse)(nil),           // 128: hedgerow.v1.GetActorResponse
-	(*DeclaredAlarms)(nil),             // 129: hedgerow.v1.DeclaredAlarms
-	(*ChangeAlarmRequest)(nil),         // 130: hedgerow.v1.ChangeAlarmRequest
-	(*ChangeAlarmResponse)(nil),        // 131: hedgerow.v1.ChangeAlarmResponse
-	(*EraseActorRequest)(nil),          // 132: hedgerow.v1.EraseActorRequest
-	(*EraseActorResponse)(nil),         // 133: hedgerow.v1.EraseActorResponse
-	(*SchedulesRequest)(nil),           // 134: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),          // 135: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),             // 136: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                  // 137: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),        // 138: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),       // 139: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),         // 140: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),        // 141: hedgerow.v1.RunScheduleResponse
-	(*RepeatRunRequest)(nil),           // 142: hedgerow.v1.RepeatRunRequest
-	(*RepeatRunResponse)(nil),          // 143: hedgerow.v1.RepeatRunResponse
-	(*SharedSchedulesRequest)(nil),     // 144: hedgerow.v1.SharedSchedulesRequest
-	(*SharedSchedulesResponse)(nil),    // 145: hedgerow.v1.SharedSchedulesResponse
-	(*SharedSchedule)(nil),             // 146: hedgerow.v1.SharedSchedule
-	(*PauseScheduleRequest)(nil),       // 147: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),      // 148: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),      // 149: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),     // 150: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),      // 151: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),     // 152: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),          // 153: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),         // 154: hedgerow.v1.AcquireRunResponse
-	(*AwaitRunsRequest)(nil),           // 155: hedgerow.v1.AwaitRunsRequest
-	(*AwaitRunsResponse)(nil),          // 156: hedgerow.v1.AwaitRunsResponse
-	(*RenewRunRequest)(nil),            // 157: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),           // 158: hedgerow.v1.RenewRunResponse
-	(*RenewRunsRequest)(nil),           // 159: hedgerow.v1.RenewRunsRequest
-	(*RenewRunsResponse)(nil),          // 160: hedgerow.v1.RenewRunsResponse
-	(*RunRenewal)(nil),                 // 161: hedgerow.v1.RunRenewal
-	(*FinishRunRequest)(nil),           // 162: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),          // 163: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),          // 164: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),                // 165: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),         // 166: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),                // 167: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                  // 168: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),           // 169: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),          // 170: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),          // 171: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),         // 172: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),          // 173: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),         // 174: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),           // 175: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),          // 176: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),           // 177: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),          // 178: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),         // 179: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),        // 180: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),          // 181: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),         // 182: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),           // 183: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),          // 184: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),          // 185: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),         // 186: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),         // 187: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),        // 188: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),         // 189: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),        // 190: hedgerow.v1.BatchClaimsResponse
-	(*RenewClaimsRequest)(nil),         // 191: hedgerow.v1.RenewClaimsRequest
-	(*RenewClaimsResponse)(nil),        // 192: hedgerow.v1.RenewClaimsResponse
-	(*BatchedCall)(nil),                // 193: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),              // 194: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),               // 195: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),              // 196: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),              // 197: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),               // 198: hedgerow.v1.StateHandler
-	(*MethodNames)(nil),                // 199: hedgerow.v1.MethodNames
-	(*NamedAlarmHandlers)(nil),         // 200: hedgerow.v1.NamedAlarmHandlers
-	(*NamedAlarmHandler)(nil),          // 201: hedgerow.v1.NamedAlarmHandler
-	(*AttachResponse)(nil),             // 202: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),     // 203: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),               // 204: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),    // 205: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                     // 206: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),               // 207: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),     // 208: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),    // 209: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                   // 210: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 211: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 212: hedgerow.v1.StepInput
-	(*NamedAlarmTimes)(nil),            // 213: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 214: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 215: hedgerow.v1.StepChange
-	(*NamedAlarmChanges)(nil),          // 216: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 217: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 218: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 219: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 220: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 221: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 222: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 223: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 224: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 225: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 226: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 227: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 228: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 229: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 230: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 231: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 232: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 233: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 234: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 235: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 236: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 237: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 238: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 239: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 240: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 241: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 242: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 243: hedgerow.v1.LostRecords
-	nil,                                // 244: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 245: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 246: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 247: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 248: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 249: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 250: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 251: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 252: google.protobuf.Duration
+	(*RunningStep)(nil),                // 129: hedgerow.v1.RunningStep
+	(*UnreportedNode)(nil),             // 130: hedgerow.v1.UnreportedNode
+	(*ListRunningStepsRequest)(nil),    // 131: hedgerow.v1.ListRunningStepsRequest
+	(*ListRunningStepsResponse)(nil),   // 132: hedgerow.v1.ListRunningStepsResponse
+	(*FullWorker)(nil),                 // 133: hedgerow.v1.FullWorker
+	(*DeclaredAlarms)(nil),             // 134: hedgerow.v1.DeclaredAlarms
+	(*ChangeAlarmRequest)(nil),         // 135: hedgerow.v1.ChangeAlarmRequest
+	(*ChangeAlarmResponse)(nil),        // 136: hedgerow.v1.ChangeAlarmResponse
+	(*EraseActorRequest)(nil),          // 137: hedgerow.v1.EraseActorRequest
+	(*EraseActorResponse)(nil),         // 138: hedgerow.v1.EraseActorResponse
+	(*SchedulesRequest)(nil),           // 139: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),          // 140: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),             // 141: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                  // 142: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),        // 143: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),       // 144: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),         // 145: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),        // 146: hedgerow.v1.RunScheduleResponse
+	(*RepeatRunRequest)(nil),           // 147: hedgerow.v1.RepeatRunRequest
+	(*RepeatRunResponse)(nil),          // 148: hedgerow.v1.RepeatRunResponse
+	(*SharedSchedulesRequest)(nil),     // 149: hedgerow.v1.SharedSchedulesRequest
+	(*SharedSchedulesResponse)(nil),    // 150: hedgerow.v1.SharedSchedulesResponse
+	(*SharedSchedule)(nil),             // 151: hedgerow.v1.SharedSchedule
+	(*PauseScheduleRequest)(nil),       // 152: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),      // 153: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),      // 154: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),     // 155: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),      // 156: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),     // 157: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),          // 158: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),         // 159: hedgerow.v1.AcquireRunResponse
+	(*AwaitRunsRequest)(nil),           // 160: hedgerow.v1.AwaitRunsRequest
+	(*AwaitRunsResponse)(nil),          // 161: hedgerow.v1.AwaitRunsResponse
+	(*RenewRunRequest)(nil),            // 162: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),           // 163: hedgerow.v1.RenewRunResponse
+	(*RenewRunsRequest)(nil),           // 164: hedgerow.v1.RenewRunsRequest
+	(*RenewRunsResponse)(nil),          // 165: hedgerow.v1.RenewRunsResponse
+	(*RunRenewal)(nil),                 // 166: hedgerow.v1.RunRenewal
+	(*FinishRunRequest)(nil),           // 167: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),          // 168: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),          // 169: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),                // 170: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),         // 171: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),                // 172: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                  // 173: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),           // 174: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),          // 175: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),          // 176: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),         // 177: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),          // 178: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),         // 179: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),           // 180: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),          // 181: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),           // 182: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),          // 183: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),         // 184: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),        // 185: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),          // 186: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),         // 187: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),           // 188: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),          // 189: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),          // 190: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),         // 191: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),         // 192: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),        // 193: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),         // 194: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),        // 195: hedgerow.v1.BatchClaimsResponse
+	(*RenewClaimsRequest)(nil),         // 196: hedgerow.v1.RenewClaimsRequest
+	(*RenewClaimsResponse)(nil),        // 197: hedgerow.v1.RenewClaimsResponse
+	(*BatchedCall)(nil),                // 198: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),              // 199: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),               // 200: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),              // 201: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),              // 202: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),               // 203: hedgerow.v1.StateHandler
+	(*MethodNames)(nil),                // 204: hedgerow.v1.MethodNames
+	(*NamedAlarmHandlers)(nil),         // 205: hedgerow.v1.NamedAlarmHandlers
+	(*NamedAlarmHandler)(nil),          // 206: hedgerow.v1.NamedAlarmHandler
+	(*AttachResponse)(nil),             // 207: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),     // 208: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),               // 209: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),    // 210: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                     // 211: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),               // 212: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),     // 213: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),    // 214: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                   // 215: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),            // 216: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 217: hedgerow.v1.StepInput
+	(*NamedAlarmTimes)(nil),            // 218: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 219: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 220: hedgerow.v1.StepChange
+	(*NamedAlarmChanges)(nil),          // 221: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 222: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 223: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 224: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 225: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 226: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 227: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 228: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 229: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 230: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 231: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 232: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 233: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 234: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 235: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 236: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 237: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 238: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 239: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 240: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 241: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 242: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 243: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 244: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 245: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 246: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 247: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 248: hedgerow.v1.LostRecords
+	nil,                                // 249: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 250: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 251: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 252: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 253: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 254: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 255: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 256: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 257: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	251, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	256, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -17889,45 +18375,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	252, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	257, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	244, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	249, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	252, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	257, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	251, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	251, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	256, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	256, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	251, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	252, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	251, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	256, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	256, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	251, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	251, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	256, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	256, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	251, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	251, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	256, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	256, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	251, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	252, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	256, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	251, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	251, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	252, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	256, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	256, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	257, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	245, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	250, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	246, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	251, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	247, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	252, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	252, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	257, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -17936,7 +18422,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	252, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	257, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -17944,305 +18430,317 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	74,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
 	79,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
 	83,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	226, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	231, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
 	71,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
 	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	252, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	252, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	252, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	252, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	252, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	252, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	252, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	257, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	257, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	257, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	257, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	257, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	257, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	257, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	99,  // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	99,  // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	100, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	100, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	252, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	252, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	251, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	257, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	257, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	256, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	100, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	252, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	257, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	100, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	252, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	257, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	109, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	112, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	248, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	253, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	119, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	120, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	123, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	251, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	126, // 101: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
-	35,  // 102: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
-	123, // 103: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	129, // 104: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	251, // 105: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
-	123, // 106: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
-	123, // 107: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	251, // 108: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
-	136, // 109: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	251, // 110: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	251, // 111: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	137, // 112: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	251, // 113: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	251, // 114: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	251, // 115: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	251, // 116: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	137, // 117: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	137, // 118: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	251, // 119: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
-	137, // 120: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	146, // 121: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
-	136, // 122: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	136, // 123: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	252, // 124: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	252, // 125: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	137, // 126: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	252, // 127: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	153, // 128: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	252, // 129: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	157, // 130: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
-	161, // 131: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	252, // 132: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
-	137, // 133: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	165, // 134: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	252, // 135: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	167, // 136: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	168, // 137: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	168, // 138: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	168, // 139: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	168, // 140: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	165, // 141: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	167, // 142: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	165, // 143: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	167, // 144: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	167, // 145: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
-	58,  // 146: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
-	58,  // 147: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	193, // 148: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	194, // 149: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	193, // 150: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	194, // 151: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	193, // 152: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	194, // 153: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	87,  // 154: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
-	91,  // 155: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	252, // 156: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
-	195, // 157: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	226, // 158: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	197, // 159: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	198, // 160: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	200, // 161: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
-	199, // 162: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
-	201, // 163: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	252, // 164: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	206, // 165: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	207, // 166: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	204, // 167: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	206, // 168: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	252, // 169: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	252, // 170: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	252, // 171: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	249, // 172: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	210, // 173: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	19,  // 174: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 175: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	212, // 176: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	211, // 177: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	250, // 178: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	251, // 179: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	213, // 180: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	214, // 181: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	216, // 182: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	217, // 183: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	220, // 184: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	218, // 185: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	215, // 186: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	19,  // 187: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	243, // 188: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	218, // 189: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	227, // 190: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	232, // 191: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	232, // 192: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	230, // 193: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	231, // 194: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	235, // 195: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	251, // 196: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	235, // 197: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	241, // 198: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 199: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 200: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 201: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 202: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 203: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 204: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 205: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 206: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 207: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 208: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 209: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 210: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 211: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 212: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 213: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 214: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 215: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 216: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 217: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 218: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 219: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 220: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 221: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 222: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 223: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 224: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 225: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 226: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	89,  // 227: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	91,  // 228: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	93,  // 229: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	95,  // 230: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	97,  // 231: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	101, // 232: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	103, // 233: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	105, // 234: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	107, // 235: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	110, // 236: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	113, // 237: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	115, // 238: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	117, // 239: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	121, // 240: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	124, // 241: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	134, // 242: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	138, // 243: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	140, // 244: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	147, // 245: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	149, // 246: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	151, // 247: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	153, // 248: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	157, // 249: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	162, // 250: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	164, // 251: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	169, // 252: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	171, // 253: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	173, // 254: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	175, // 255: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	177, // 256: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	179, // 257: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	181, // 258: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	183, // 259: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	185, // 260: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	187, // 261: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	189, // 262: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	196, // 263: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	203, // 264: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	208, // 265: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	219, // 266: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	222, // 267: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	224, // 268: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	155, // 269: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	159, // 270: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	142, // 271: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	144, // 272: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	127, // 273: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	130, // 274: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	132, // 275: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	228, // 276: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	233, // 277: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	236, // 278: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	240, // 279: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	238, // 280: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	3,   // 281: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 282: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 283: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 284: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 285: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 286: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 287: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 288: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 289: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 290: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 291: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 292: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 293: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 294: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 295: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 296: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 297: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 298: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 299: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 300: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 301: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 302: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 303: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 304: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 305: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 306: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 307: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 308: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	90,  // 309: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	92,  // 310: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	94,  // 311: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	96,  // 312: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	98,  // 313: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	102, // 314: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	104, // 315: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	106, // 316: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	108, // 317: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	111, // 318: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	114, // 319: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	116, // 320: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	118, // 321: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	122, // 322: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	125, // 323: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	135, // 324: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	139, // 325: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	141, // 326: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	148, // 327: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	150, // 328: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	152, // 329: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	154, // 330: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	158, // 331: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	163, // 332: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	166, // 333: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	170, // 334: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	172, // 335: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	174, // 336: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	176, // 337: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	178, // 338: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	180, // 339: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	182, // 340: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	184, // 341: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	186, // 342: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	188, // 343: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	190, // 344: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	202, // 345: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	205, // 346: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	209, // 347: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	221, // 348: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	223, // 349: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	225, // 350: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	156, // 351: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	160, // 352: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	143, // 353: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	145, // 354: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	128, // 355: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	131, // 356: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	133, // 357: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	229, // 358: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	234, // 359: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	237, // 360: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	242, // 361: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	239, // 362: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	281, // [281:363] is the sub-list for method output_type
-	199, // [199:281] is the sub-list for method input_type
-	199, // [199:199] is the sub-list for extension type_name
-	199, // [199:199] is the sub-list for extension extendee
-	0,   // [0:199] is the sub-list for field type_name
+	256, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	129, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
+	126, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
+	35,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
+	123, // 104: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	134, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
+	129, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
+	130, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	257, // 108: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	257, // 109: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	129, // 110: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
+	133, // 111: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
+	130, // 112: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	129, // 113: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
+	257, // 114: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	256, // 115: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	123, // 116: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
+	123, // 117: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
+	256, // 118: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	141, // 119: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	256, // 120: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	256, // 121: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	142, // 122: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	256, // 123: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	256, // 124: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	256, // 125: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	256, // 126: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	142, // 127: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	142, // 128: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	256, // 129: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	142, // 130: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	151, // 131: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
+	141, // 132: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	141, // 133: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	257, // 134: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	257, // 135: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	142, // 136: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	257, // 137: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	158, // 138: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
+	257, // 139: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	162, // 140: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
+	166, // 141: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
+	257, // 142: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	142, // 143: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	170, // 144: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	257, // 145: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	172, // 146: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	173, // 147: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	173, // 148: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	173, // 149: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	173, // 150: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	170, // 151: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	172, // 152: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	170, // 153: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	172, // 154: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	172, // 155: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	58,  // 156: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	58,  // 157: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	198, // 158: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	199, // 159: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	198, // 160: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	199, // 161: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	198, // 162: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	199, // 163: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	87,  // 164: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
+	91,  // 165: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
+	257, // 166: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	200, // 167: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	231, // 168: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	202, // 169: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	203, // 170: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	205, // 171: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
+	204, // 172: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
+	206, // 173: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
+	257, // 174: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	211, // 175: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	212, // 176: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	209, // 177: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	211, // 178: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	257, // 179: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	257, // 180: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	257, // 181: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	254, // 182: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	215, // 183: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	19,  // 184: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 185: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	217, // 186: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	216, // 187: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	255, // 188: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	256, // 189: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	218, // 190: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	219, // 191: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	221, // 192: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	222, // 193: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	225, // 194: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	223, // 195: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	220, // 196: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	19,  // 197: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	248, // 198: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	223, // 199: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	232, // 200: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	237, // 201: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	237, // 202: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	235, // 203: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	236, // 204: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	240, // 205: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	256, // 206: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	240, // 207: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	246, // 208: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 209: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	22,  // 210: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	25,  // 211: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	29,  // 212: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	31,  // 213: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	33,  // 214: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	38,  // 215: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	36,  // 216: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	41,  // 217: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	43,  // 218: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	45,  // 219: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	47,  // 220: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	49,  // 221: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	51,  // 222: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	54,  // 223: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	59,  // 224: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	62,  // 225: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	64,  // 226: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	66,  // 227: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	69,  // 228: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	20,  // 229: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	71,  // 230: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	73,  // 231: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	75,  // 232: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	78,  // 233: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	80,  // 234: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	85,  // 235: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	87,  // 236: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	89,  // 237: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	91,  // 238: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	93,  // 239: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	95,  // 240: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	97,  // 241: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	101, // 242: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	103, // 243: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	105, // 244: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	107, // 245: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	110, // 246: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	113, // 247: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	115, // 248: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	117, // 249: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	121, // 250: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	124, // 251: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	139, // 252: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	143, // 253: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	145, // 254: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	152, // 255: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	154, // 256: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	156, // 257: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	158, // 258: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	162, // 259: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	167, // 260: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	169, // 261: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	174, // 262: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	176, // 263: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	178, // 264: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	180, // 265: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	182, // 266: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	184, // 267: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	186, // 268: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	188, // 269: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	190, // 270: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	192, // 271: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	194, // 272: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	201, // 273: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	208, // 274: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	213, // 275: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	224, // 276: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	227, // 277: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	229, // 278: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	160, // 279: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	164, // 280: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	147, // 281: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	149, // 282: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	127, // 283: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	131, // 284: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	135, // 285: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	137, // 286: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	233, // 287: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	238, // 288: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	241, // 289: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	245, // 290: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	243, // 291: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	3,   // 292: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	24,  // 293: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	28,  // 294: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	30,  // 295: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	32,  // 296: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	34,  // 297: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	39,  // 298: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	37,  // 299: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	42,  // 300: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	44,  // 301: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	46,  // 302: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	48,  // 303: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	50,  // 304: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	53,  // 305: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	56,  // 306: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	61,  // 307: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	63,  // 308: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	65,  // 309: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	67,  // 310: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	70,  // 311: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	21,  // 312: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	72,  // 313: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	74,  // 314: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	77,  // 315: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	79,  // 316: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	81,  // 317: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	86,  // 318: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	88,  // 319: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	90,  // 320: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	92,  // 321: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	94,  // 322: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	96,  // 323: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	98,  // 324: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	102, // 325: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	104, // 326: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	106, // 327: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	108, // 328: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	111, // 329: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	114, // 330: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	116, // 331: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	118, // 332: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	122, // 333: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	125, // 334: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	140, // 335: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	144, // 336: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	146, // 337: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	153, // 338: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	155, // 339: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	157, // 340: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	159, // 341: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	163, // 342: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	168, // 343: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	171, // 344: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	175, // 345: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	177, // 346: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	179, // 347: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	181, // 348: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	183, // 349: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	185, // 350: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	187, // 351: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	189, // 352: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	191, // 353: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	193, // 354: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	195, // 355: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	207, // 356: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	210, // 357: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	214, // 358: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	226, // 359: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	228, // 360: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	230, // 361: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	161, // 362: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	165, // 363: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	148, // 364: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	150, // 365: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	128, // 366: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	132, // 367: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	136, // 368: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	138, // 369: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	234, // 370: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	239, // 371: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	242, // 372: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	247, // 373: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	244, // 374: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	292, // [292:375] is the sub-list for method output_type
+	209, // [209:292] is the sub-list for method input_type
+	209, // [209:209] is the sub-list for extension type_name
+	209, // [209:209] is the sub-list for extension extendee
+	0,   // [0:209] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -18314,54 +18812,54 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[126].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{
 		(*ChangeAlarmRequest_Retry)(nil),
 		(*ChangeAlarmRequest_Set)(nil),
 		(*ChangeAlarmRequest_Cancel)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[130].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[155].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[139].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[165].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[192].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[168].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[170].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[184].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[197].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[194].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[196].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[199].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[200].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[203].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[201].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[204].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[208].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[210].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[213].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[215].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[218].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[218].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[220].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[223].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[226].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[234].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[238].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[229].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[231].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[239].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[243].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   249,
+			NumMessages:   254,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -5956,6 +5956,12 @@ type AlarmStatus = Message<"hedgerow.v1.AlarmStatus"> & {
      * @generated from field: optional bool retrying = 7;
      */
     retrying?: boolean | undefined;
+    /**
+     * The attempt that runs now, whatever the `phase`. Show such an alarm as running. Since 0.12.0.
+     *
+     * @generated from field: optional hedgerow.v1.RunningStep running = 8;
+     */
+    running?: RunningStep | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AlarmStatus.
@@ -6084,12 +6090,230 @@ type GetActorResponse = Message<"hedgerow.v1.GetActorResponse"> & {
      * @generated from field: optional hedgerow.v1.DeclaredAlarms declared = 4;
      */
     declared?: DeclaredAlarms | undefined;
+    /**
+     * Oldest first. A key has several only if a handler has outlasted its step, as after a move of the key. Since 0.12.0.
+     *
+     * @generated from field: repeated hedgerow.v1.RunningStep running = 5;
+     */
+    running: RunningStep[];
+    /**
+     * The asked nodes whose steps are missing in `running`.
+     *
+     * @generated from field: repeated hedgerow.v1.UnreportedNode unreported = 6;
+     */
+    unreported: UnreportedNode[];
 };
 /**
  * Describes the message hedgerow.v1.GetActorResponse.
  * Use `create(GetActorResponseSchema)` to create a new message.
  */
 declare const GetActorResponseSchema: GenMessage<GetActorResponse>;
+/**
+ * A step of an actor that has begun, and has not ended.
+ *
+ * @generated from message hedgerow.v1.RunningStep
+ */
+type RunningStep = Message<"hedgerow.v1.RunningStep"> & {
+    /**
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * `call`, `alarm` or `queued_call`. Later releases may add kinds.
+     *
+     * @generated from field: string kind = 2;
+     */
+    kind: string;
+    /**
+     * The method, or the alarm's name. Empty for a message without a method, for the alarm without a name, and while the
+     * owner has not read it yet.
+     *
+     * @generated from field: string name = 3;
+     */
+    name: string;
+    /**
+     * `handler`: it runs in its handler. `worker`: it waits for a worker, or for a free thread. `slot`: it waits for the
+     * limit on concurrent alarms and queued calls. `database`: it waits for a read or a commit.
+     *
+     * @generated from field: string stage = 4;
+     */
+    stage: string;
+    /**
+     * Name of the process that has the step, by default its host and process id. Empty while no process has it, and for a
+     * scope that may not write the key.
+     *
+     * @generated from field: string worker = 5;
+     */
+    worker: string;
+    /**
+     * Address of the key's owner. Empty if no owner awaits the handler any more.
+     *
+     * @generated from field: string owner = 6;
+     */
+    owner: string;
+    /**
+     * Time since the step began, without its wait for the key's previous step.
+     *
+     * @generated from field: google.protobuf.Duration age = 7;
+     */
+    age?: Duration | undefined;
+    /**
+     * Number of calls that wait at the owner for the step's end. Queued calls are not counted.
+     *
+     * @generated from field: uint32 waiting_calls = 8;
+     */
+    waitingCalls: number;
+    /**
+     * Whether the handler still runs although its signal has aborted, as after its caller's timeout.
+     *
+     * @generated from field: bool is_abandoned = 9;
+     */
+    isAbandoned: boolean;
+    /**
+     * Where the key's handlers run. `worker`: in a process of a node with `--workers`. `sidecar`: in another attached
+     * process. `callback`: behind `--on-key`. `library`: in the owner's own process.
+     *
+     * @generated from field: string deployment = 10;
+     */
+    deployment: string;
+    /**
+     * The id of a queued call. Empty for other kinds.
+     *
+     * @generated from field: string id = 11;
+     */
+    id: string;
+    /**
+     * The time that its handler may take: the caller's timeout, or the alarm's. Absent before the handler's call.
+     *
+     * @generated from field: google.protobuf.Duration timeout = 12;
+     */
+    timeout?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.RunningStep.
+ * Use `create(RunningStepSchema)` to create a new message.
+ */
+declare const RunningStepSchema: GenMessage<RunningStep>;
+/**
+ * A node that has not said which steps it runs.
+ *
+ * @generated from message hedgerow.v1.UnreportedNode
+ */
+type UnreportedNode = Message<"hedgerow.v1.UnreportedNode"> & {
+    /**
+     * `host:port` of the node's peer listener.
+     *
+     * @generated from field: string address = 1;
+     */
+    address: string;
+    /**
+     * `silent`: it has not responded in time. `unreachable`: the call has failed. `older`: it runs 0.11.0.
+     *
+     * @generated from field: string cause = 2;
+     */
+    cause: string;
+};
+/**
+ * Describes the message hedgerow.v1.UnreportedNode.
+ * Use `create(UnreportedNodeSchema)` to create a new message.
+ */
+declare const UnreportedNodeSchema: GenMessage<UnreportedNode>;
+/**
+ * @generated from message hedgerow.v1.ListRunningStepsRequest
+ */
+type ListRunningStepsRequest = Message<"hedgerow.v1.ListRunningStepsRequest"> & {
+    /**
+     * Only the steps of keys that begin with this text. Empty: all.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Maximum steps by age, by waiting calls, and maximum full workers. At most 1,000. 0: 20.
+     *
+     * @generated from field: uint32 limit = 2;
+     */
+    limit: number;
+};
+/**
+ * Describes the message hedgerow.v1.ListRunningStepsRequest.
+ * Use `create(ListRunningStepsRequestSchema)` to create a new message.
+ */
+declare const ListRunningStepsRequestSchema: GenMessage<ListRunningStepsRequest>;
+/**
+ * @generated from message hedgerow.v1.ListRunningStepsResponse
+ */
+type ListRunningStepsResponse = Message<"hedgerow.v1.ListRunningStepsResponse"> & {
+    /**
+     * The oldest steps, and those with the most waiting calls. Oldest first.
+     *
+     * @generated from field: repeated hedgerow.v1.RunningStep steps = 1;
+     */
+    steps: RunningStep[];
+    /**
+     * Number of all running steps, including those beyond the limit.
+     *
+     * @generated from field: uint32 count = 2;
+     */
+    count: number;
+    /**
+     * The one with the oldest step first. A scope sees only the workers of prefixes that it may write.
+     *
+     * @generated from field: repeated hedgerow.v1.FullWorker full_workers = 3;
+     */
+    fullWorkers: FullWorker[];
+    /**
+     * @generated from field: repeated hedgerow.v1.UnreportedNode unreported = 4;
+     */
+    unreported: UnreportedNode[];
+};
+/**
+ * Describes the message hedgerow.v1.ListRunningStepsResponse.
+ * Use `create(ListRunningStepsResponseSchema)` to create a new message.
+ */
+declare const ListRunningStepsResponseSchema: GenMessage<ListRunningStepsResponse>;
+/**
+ * An attached process in which steps take all threads for handlers.
+ *
+ * @generated from message hedgerow.v1.FullWorker
+ */
+type FullWorker = Message<"hedgerow.v1.FullWorker"> & {
+    /**
+     * See `RunningStep.worker`.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Number of the handlers that it can run at once.
+     *
+     * @generated from field: uint32 capacity = 2;
+     */
+    capacity: number;
+    /**
+     * Number of its steps whose signals have aborted.
+     *
+     * @generated from field: uint32 abandoned = 3;
+     */
+    abandoned: number;
+    /**
+     * Its oldest step.
+     *
+     * @generated from field: hedgerow.v1.RunningStep oldest = 4;
+     */
+    oldest?: RunningStep | undefined;
+    /**
+     * Time for which each of the steps that fill it has run at least.
+     *
+     * @generated from field: google.protobuf.Duration full_for = 5;
+     */
+    fullFor?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.FullWorker.
+ * Use `create(FullWorkerSchema)` to create a new message.
+ */
+declare const FullWorkerSchema: GenMessage<FullWorker>;
 /**
  * The alarms that the service of an actor's owner has handlers for. ChangeAlarm sets no other alarm.
  *
@@ -10587,7 +10811,8 @@ declare const ScheduleService: GenService<{
  */
 declare const ActorService: GenService<{
     /**
-     * Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+     * Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+     * needs no owner or leader.
      *
      * @generated from rpc hedgerow.v1.ActorService.GetActor
      */
@@ -10595,6 +10820,17 @@ declare const ActorService: GenService<{
         methodKind: "unary";
         input: typeof GetActorRequestSchema;
         output: typeof GetActorResponseSchema;
+    };
+    /**
+     * Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+     * waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.ListRunningSteps
+     */
+    listRunningSteps: {
+        methodKind: "unary";
+        input: typeof ListRunningStepsRequestSchema;
+        output: typeof ListRunningStepsResponseSchema;
     };
     /**
      * Retries, sets or cancels one alarm of the actor. The key's owner waits until the running handler has ended, and
@@ -11236,6 +11472,11 @@ type MethodExamples = {
     getActor: Methods["getActor"];
     /**
      * @example
+     * for (const { key, name, worker } of (await client.listRunningSteps({})).steps) console.log(key, name, worker);
+     */
+    listRunningSteps: Methods["listRunningSteps"];
+    /**
+     * @example
      * for (const { key, name = "", error } of (await client.getActor({ key: "games/7" })).alarms) {
      *   if (error !== "") await client.changeAlarm({ key, name, change: { case: "retry", value: true } });
      * }
@@ -11328,5 +11569,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorEraser, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, FullWorkerSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, ListRunningStepsRequestSchema, ListRunningStepsResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, RunningStepSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, UnreportedNodeSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorEraser, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, FullWorker, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, RunningStep, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInput, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UnreportedNode, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };

@@ -96,6 +96,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   detach: "read",
   lookUpSharder: "read",
   getActor: "read",
+  listRunningSteps: "read",
   // The alarm may have fired since the first attempt, and would be set again.
   changeAlarm: "at most once",
   eraseActor: "idempotent",

@@ -102,6 +102,7 @@ const METHODS: Readonly<Record<ClientMethodName, Permission>> = {
   detach: "write",
   lookUpSharder: "read",
   getActor: "read",
+  listRunningSteps: "read",
   changeAlarm: "write",
   eraseActor: "write",
   countQueuedCalls: "read",

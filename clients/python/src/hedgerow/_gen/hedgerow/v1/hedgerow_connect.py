@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -4074,7 +4074,15 @@ class ActorService(Protocol):
     """
     async def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
         """
-        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+        needs no owner or leader.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def list_running_steps(self, request: ListRunningStepsRequest, ctx: RequestContext[ListRunningStepsRequest, ListRunningStepsResponse], /) -> ListRunningStepsResponse:
+        """
+        Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+        waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4162,7 +4170,21 @@ class ActorServiceClient(ConnectClient, service=ActorService):
             timeout_ms: int | None = None,
         ) -> GetActorResponse:
             """
-            Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+            Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+            needs no owner or leader.
+            """
+            ...
+
+        async def list_running_steps(
+            self,
+            request: ListRunningStepsRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ListRunningStepsResponse:
+            """
+            Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+            waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
             """
             ...
 
@@ -4218,7 +4240,15 @@ class ActorServiceSync(Protocol):
     """
     def get_actor(self, request: GetActorRequest, ctx: RequestContext[GetActorRequest, GetActorResponse], /) -> GetActorResponse:
         """
-        Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+        Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+        needs no owner or leader.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def list_running_steps(self, request: ListRunningStepsRequest, ctx: RequestContext[ListRunningStepsRequest, ListRunningStepsResponse], /) -> ListRunningStepsResponse:
+        """
+        Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+        waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4300,7 +4330,21 @@ class ActorServiceClientSync(ConnectClientSync, service=ActorServiceSync):
             timeout_ms: int | None = None,
         ) -> GetActorResponse:
             """
-            Returns the actor's stored state, its alarms and its owner. Calls no handler, and needs no owner or leader.
+            Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
+            needs no owner or leader.
+            """
+            ...
+
+        def list_running_steps(
+            self,
+            request: ListRunningStepsRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ListRunningStepsResponse:
+            """
+            Lists the cluster's oldest running steps, those with the longest queues, and the full workers. Asks all members, and
+            waits up to a second for them. Reads no database. A scope sees only the keys that it may read. Since 0.12.0.
             """
             ...
 

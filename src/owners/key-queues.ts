@@ -1,11 +1,21 @@
-import { type ErrorCode, HedgerowError } from "../errors.ts";
+import { HedgerowError } from "../errors.ts";
 import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { alarmDepthOf, type CalledMessage, type Caller, cycleOf } from "./callers.ts";
+import { alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
+import {
+  behindStoreError,
+  type BusyHandler,
+  cycleError,
+  explainDelay,
+  notDoneError,
+  notStartedError,
+  slotError,
+  stuckHandlerError,
+} from "./turn-errors.ts";
 
 /** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
@@ -26,12 +36,15 @@ export interface KeyTurn extends HandlerGuard {
   readonly waitingMessages: () => number;
   /** The most alarm handlers that led to one of these messages. */
   readonly waitingAlarmDepth: () => number;
-  /** The error in place of the message's timeout, if the database has caused that; else null. */
-  storeError(timeoutMs: number): HedgerowError | null;
+  /** Returns the message's timeout with its cause. `timeoutMs` was left when the turn began. */
+  explainTimeout(timeout: HedgerowError, timeoutMs: number): HedgerowError;
 }
 
 interface Waiter extends Expiring {
   readonly message: CalledMessage;
+  readonly since: number;
+  /** Number of the key's messages that were before it when it began to wait. */
+  readonly ahead: number;
   readonly resolve: (turn: KeyTurn) => void;
   readonly fail: (error: unknown) => void;
 }
@@ -92,11 +105,13 @@ export class KeyQueues {
       if (waiters.delete(waiter)) reject(error);
     };
     const timeoutMs = operation.remainingMs();
-    const deadline = this.clock.now() + MAX_WAIT_SHARE * timeoutMs;
+    const since = this.clock.now();
+    const deadline = since + MAX_WAIT_SHARE * timeoutMs;
     const expire = () => {
-      if (waiters.has(waiter)) fail(this.#lateError(message, timeoutMs));
+      if (waiters.has(waiter)) fail(this.#lateError(waiter, timeoutMs));
     };
-    const waiter: Waiter = { message, resolve, fail, deadline, expire };
+    const ahead = position === "first" ? 1 : waiters.size + 1;
+    const waiter: Waiter = { message, since, ahead, resolve, fail, deadline, expire };
     if (position === "first") prepend(waiters, waiter);
     else waiters.add(waiter);
     this.#waiting++;
@@ -147,7 +162,11 @@ export class KeyQueues {
       fail(slotError(queue.message.key, (deadline - queue.stageSince) / MAX_WAIT_SHARE));
   }
 
-  #beginTurn(message: CalledMessage, waiters: Set<Waiter> | null): KeyTurn {
+  #beginTurn(
+    message: CalledMessage,
+    waiters: Set<Waiter> | null,
+    waited: Waiter | null = null,
+  ): KeyTurn {
     const since = this.clock.now();
     const queue: KeyQueue = {
       message,
@@ -173,12 +192,9 @@ export class KeyQueues {
           (max, each) => Math.max(max, alarmDepthOf(each.message)),
           0,
         ),
-      storeError: (timeoutMs) => {
-        const problem = this.#storeProblem(queue, timeoutMs);
-        if (problem === null) return null;
-        const errorOf = queue.stage === "commit" ? lateCommitError : storeUnavailableError;
-        return errorOf(`sendToOwner: ${problem}`);
-      },
+      explainTimeout: (timeout, timeoutMs) =>
+        this.#storeError(queue, timeoutMs) ??
+        (timeout.reason === "deadline" ? notDoneError(this.#explainDelay(queue, waited)) : timeout),
       markStuck: () => {
         queue.isStuck = true;
         const error = this.#stuckError(queue);
@@ -197,7 +213,7 @@ export class KeyQueues {
       return;
     }
     waiters?.delete(next);
-    next.resolve(this.#beginTurn(next.message, waiters));
+    next.resolve(this.#beginTurn(next.message, waiters, next));
   }
 
   /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */
@@ -211,32 +227,43 @@ export class KeyQueues {
   #blockedError(queue: KeyQueue, timeoutMs: number): HedgerowError | null {
     const problem = this.#storeProblem(queue, timeoutMs);
     if (problem === null) return null;
-    const restMs = Math.ceil((1 - MAX_WAIT_SHARE) * timeoutMs);
-    return notStartedError("unavailable", storeUnavailableError(problem).message, restMs);
+    return behindStoreError(problem, Math.ceil((1 - MAX_WAIT_SHARE) * timeoutMs));
   }
 
   #stuckError(queue: KeyQueue): HedgerowError {
-    const blocked = this.#blockedError(queue, 0);
-    if (blocked !== null) return blocked;
-    const problem = `${this.#describe(queue)}, although its sender has left`;
-    const fix = "end the handler when its signal aborts, or restart its process";
-    return notStartedError("handler_failed", `${problem}: ${fix}`);
+    return this.#blockedError(queue, 0) ?? stuckHandlerError(this.#handlerOf(queue));
   }
 
-  #lateError(message: CalledMessage, timeoutMs: number): HedgerowError {
+  #lateError(waiter: Waiter, timeoutMs: number): HedgerowError {
+    const { message } = waiter;
     const queue = this.#queues.get(message.key) as KeyQueue;
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
     if (queue.stage === "slot") return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs);
     const blocked = this.#blockedError(queue, timeoutMs);
-    if (blocked !== null) return blocked;
-    const fix = "give a longer timeout, or restart the handler's process if it hangs";
-    return notStartedError("timeout", `${this.#describe(queue)}: ${fix}`);
+    return blocked ?? notStartedError("timeout", this.#explainDelay(queue, waiter));
   }
 
-  #describe({ message: { key, id }, since }: KeyQueue): string {
-    const ms = Math.round(this.clock.now() - since);
-    return `the handler of key ${JSON.stringify(key)} has been busy with message ${id} for ${ms} ms`;
+  #storeError(queue: KeyQueue, timeoutMs: number): HedgerowError | null {
+    const problem = this.#storeProblem(queue, timeoutMs);
+    if (problem === null) return null;
+    const errorOf = queue.stage === "commit" ? lateCommitError : storeUnavailableError;
+    return errorOf(`sendToOwner: ${problem}`);
+  }
+
+  /** Blames the present turn if it has taken half of the waiter's time, and else the turns before it. */
+  #explainDelay(queue: KeyQueue, waiter: Waiter | null): string {
+    const handler = this.#handlerOf(queue);
+    const now = this.clock.now();
+    if (waiter === null || handler.busyMs >= (now - waiter.since) / 2) return explainDelay(handler);
+    const waitedUntil = waiter.message === queue.message ? queue.since : now;
+    const waitedMs = Math.round(waitedUntil - waiter.since);
+    return explainDelay({ key: handler.key, ahead: waiter.ahead, waitedMs });
+  }
+
+  #handlerOf({ message: { key, id }, since }: KeyQueue): BusyHandler {
+    const busyMs = Math.round(this.clock.now() - since);
+    return { key, id, isActor: this.prefixOf(key) !== "", busyMs };
   }
 }
 
@@ -249,24 +276,4 @@ function prepend(waiters: Set<Waiter>, first: Waiter): void {
   const all = [first, ...waiters];
   waiters.clear();
   for (const waiter of all) waiters.add(waiter);
-}
-
-/** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
-function slotError(key: string, restMs: number): HedgerowError {
-  const problem = `the due alarm of ${JSON.stringify(key)} must run first, or its queued call, and other alarms or queued calls, of this or other prefixes, take all slots`;
-  const fix =
-    "end the alarm handlers that hang, make them faster, or raise a lowered limit, such as --callback-concurrency";
-  return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));
-}
-
-/** The error of a message that has not got its turn. An operator's call puts `why` into an error of its own. */
-function notStartedError(code: ErrorCode, why: string, retryDelayMs?: number): HedgerowError {
-  const message = `sendToOwner: not started${code === "timeout" ? " in time" : ""}, ${why}`;
-  return new HedgerowError(code, message, { retryDelayMs, facts: { why } });
-}
-
-function cycleError(cycle: readonly Caller[]): HedgerowError {
-  const keys = cycle.map(({ key }) => JSON.stringify(key));
-  const problem = `the handlers of keys wait in a cycle, ${[...keys, keys[0]].join(" -> ")}`;
-  return new HedgerowError("conflict", `sendToOwner: ${problem}: do not await this message`);
 }

@@ -58,7 +58,7 @@ describe.each([
     const story = new StepStory({ nodes }, { onSend: hang });
     story.handlers.beforeMessage = hang;
     const { error } = story.outcome(story.start("move", BRIEFLY));
-    expect(error).toMatchObject(failure("timeout", "sendToOwner handler: not done"));
+    expect(error).toMatchObject(failure("timeout", "not done in time, the handler of key"));
     for (const { core } of story.cluster.nodes) {
       const { error } = story.outcome(core.messaging.send("x", BRIEFLY));
       expect(error).toMatchObject(failure("timeout", "send handler: not done"));

@@ -131,6 +131,39 @@ test("a message whose sender has left before its turn never starts, and a time-o
   expect(late.message).toMatch(/not started in time, the handler of key "k" has been busy/);
 });
 
+test("a slow handler's own sender is told so, with the command that finds its process", () => {
+  const { story, other } = timedHandlers();
+  const slow = story.send(other, "k $(x)", "600", { timeoutMs: 300 });
+  story.pass(2_000);
+  expect(slow.code).toBe("timeout");
+  expect(slow.message).toMatch(/handler of key "k \$\(x\)" has been busy .* make it faster/);
+  expect(slow.message).toContain("`hedgerow owner 'k $(x)'`");
+});
+
+test("messages behind many quick ones blame the queue, and succeed if they are spread over keys", () => {
+  const { story, owner } = timedHandlers();
+  const sendAll = (keys: string[]) => {
+    const results = keys.map((key) => story.send(owner, key, "150", { timeoutMs: 1_000 }));
+    story.pass(3_000);
+    return results.filter(({ code }) => code !== undefined).map(({ message }) => message);
+  };
+  const failures = sendAll(KEYS.map(() => "k"));
+  expect(failures.length).toBeGreaterThan(90);
+  for (const message of failures)
+    expect(message).toMatch(/has waited behind \d+ others for \d+ ms: .* over more keys/);
+  expect(failures.at(-1)).toContain("behind 99 others");
+  expect(sendAll(KEYS)).toEqual([]);
+});
+
+test("a message that begins too late for its handler blames the queue", () => {
+  const { story, owner } = timedHandlers();
+  const results = [1, 2, 3, 4].map(() => story.send(owner, "k", "270", { timeoutMs: 1_000 }));
+  story.pass(3_000);
+  expect(results[3]?.message).toMatch(
+    /not done in time, .* has waited behind 3 others for 8\d\d ms/,
+  );
+});
+
 test("a stuck handler is named in a warning, and only its key's messages fail, at once, until it ends", () => {
   const { story, owner, other } = timedHandlers();
   story.send(other, "k", "20000", { timeoutMs: 200 });

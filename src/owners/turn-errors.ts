@@ -1,0 +1,85 @@
+// The errors of messages that wait for their key's turn, or whose time ends in it.
+import { type ErrorCode, HedgerowError } from "../errors.ts";
+import { printedCommand } from "../runtime/printed-command.ts";
+import type { Caller } from "./callers.ts";
+import { storeUnavailableError } from "./store-errors.ts";
+
+/** The work that has a key's turn. */
+export interface BusyHandler {
+  readonly key: string;
+  /** The id of its message. */
+  readonly id: string;
+  readonly isActor: boolean;
+  readonly busyMs: number;
+}
+
+/** A message that has spent its time behind others, of which none was slow by itself. */
+export interface LongQueue {
+  readonly key: string;
+  /** Number of the key's messages that were running or waiting when this one arrived. */
+  readonly ahead: number;
+  readonly waitedMs: number;
+}
+
+/** The error of a message behind a handler that goes on long after its signal has aborted. */
+export function stuckHandlerError(handler: BusyHandler): HedgerowError {
+  const problem = `${describeHandler(handler)}, although its sender has left`;
+  const fix = `${restartFix(handler)}, and change the handler to end when its signal aborts`;
+  return notStartedError("handler_failed", `${problem}: ${fix}`);
+}
+
+/** Says why a message is late, with the fix. */
+export function explainDelay(cause: BusyHandler | LongQueue): string {
+  if ("busyMs" in cause) {
+    const fix = `make it faster or give a longer timeout; if it never ends, ${restartFix(cause)}`;
+    return `${describeHandler(cause)}: ${fix}`;
+  }
+  const { key, ahead, waitedMs } = cause;
+  const others = ahead === 1 ? "another message" : `${ahead} others`;
+  const problem = `key ${JSON.stringify(key)} handles one message at a time, and this one has waited behind ${others} for ${waitedMs} ms`;
+  return `${problem}: send fewer at once, spread them over more keys, or make the handler faster`;
+}
+
+/** The error of a message whose time has ended in its handler. */
+export function notDoneError(why: string): HedgerowError {
+  const extras = { reason: "deadline", facts: { why } } as const;
+  return new HedgerowError("timeout", `sendToOwner: not done in time, ${why}`, extras);
+}
+
+/** The error of a message that has not got its turn. An operator's call puts `why` into an error of its own. */
+export function notStartedError(
+  code: ErrorCode,
+  why: string,
+  retryDelayMs?: number,
+): HedgerowError {
+  const message = `sendToOwner: not started${code === "timeout" ? " in time" : ""}, ${why}`;
+  return new HedgerowError(code, message, { retryDelayMs, facts: { why } });
+}
+
+/** The error of a message behind a turn that waits for the database. */
+export function behindStoreError(problem: string, restMs: number): HedgerowError {
+  return notStartedError("unavailable", storeUnavailableError(problem).message, restMs);
+}
+
+/** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
+export function slotError(key: string, restMs: number): HedgerowError {
+  const problem = `the due alarm of ${JSON.stringify(key)} must run first, or its queued call, and other alarms or queued calls take all slots`;
+  const fix = "see in `hedgerow status` what runs, and end those handlers or make them faster";
+  return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));
+}
+
+export function cycleError(cycle: readonly Caller[]): HedgerowError {
+  const keys = cycle.map(({ key }) => JSON.stringify(key));
+  const problem = `the handlers of keys wait in a cycle, ${[...keys, keys[0]].join(" -> ")}`;
+  return new HedgerowError("conflict", `sendToOwner: ${problem}: do not await this message`);
+}
+
+function describeHandler({ key, id, busyMs }: BusyHandler): string {
+  return `the handler of key ${JSON.stringify(key)} has been busy with message ${id} for ${busyMs} ms`;
+}
+
+function restartFix({ key, isActor }: BusyHandler): string {
+  return isActor
+    ? `restart the process that \`${printedCommand("actor show", [key])}\` names`
+    : `restart the service at the node that \`${printedCommand("owner", [key])}\` names`;
+}

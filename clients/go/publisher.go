@@ -116,7 +116,7 @@ func (p *publisher) enqueue(call *publishCall) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.queueBytes+call.bytes() > maxPublishQueueBytes {
-		const fix = "publish less, or check that the nodes run"
+		const fix = "publish less, or see `hedgerow doctor`"
 		return newError(ErrOverloaded, nil, "Publish: not sent, since %d MiB of messages are waiting: %s", maxPublishQueueBytes>>20, fix)
 	}
 	if !p.isSending && !p.client.background.spawn(p.sendAll) {
@@ -145,7 +145,7 @@ func (p *publisher) interrupt(call *publishCall) error {
 	p.mu.Unlock()
 
 	if state == publishInFlight {
-		silence := newError(ErrTimeout, nil, "no node has responded: check that the nodes run")
+		silence := newError(ErrTimeout, nil, "no node has responded: see `hedgerow doctor`")
 		return (&retrier{policy: publishPolicy, last: silence}).interruptedError(call.ctx)
 	}
 	if call.ctx.Err() == context.Canceled {

@@ -58,7 +58,7 @@ func (e *endpoint) failure(ctx context.Context, err error) *Error {
 	var own *Error
 	isHedgerowError := errors.As(err, &own)
 	if hasEnded(ctx) && (!isHedgerowError || own.Code == ErrOutcomeUnknown) {
-		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs, or raise the timeout", e.url)
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: see `hedgerow doctor`, or raise the timeout", e.url)
 	}
 	if isHedgerowError {
 		return own
@@ -89,7 +89,7 @@ func (e *endpoint) connectionError(err error) *Error {
 	case hasCrossedGoAway(err):
 		return newError(ErrUnavailable, nil, "%s has refused the request, as a stopping node does: try again", e.url)
 	case isCutResponse(err):
-		return newError(ErrOutcomeUnknown, nil, "the connection to %s broke during a response: check that the node runs", e.url)
+		return newError(ErrOutcomeUnknown, nil, "the connection to %s broke during a response: see `hedgerow doctor`", e.url)
 	}
 	return newError(ErrOutcomeUnknown, nil, "the connection to %s broke (%v): if it happens again, %s", e.url, err, addressFix)
 }

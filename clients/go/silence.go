@@ -31,7 +31,7 @@ func (e *endpoint) openWatch(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	silence := &silenceTimer{timeout: timeout}
 	silence.timer = time.AfterFunc(never, func() {
-		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", e.url, timeout)
+		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: see `hedgerow doctor`", e.url, timeout)
 		cancel(e.missedDeadlineError(failure, *silence.dueAt.Load(), timeout))
 	})
 	silence.start()

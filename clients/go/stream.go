@@ -82,7 +82,7 @@ func (s *singleStream[Response]) next() (*Response, error) {
 	case s.responses.Err() != nil:
 		return nil, s.endpoint.failure(s.ctx, s.responses.Err())
 	}
-	return nil, newError(ErrUnavailable, nil, "%s has ended the watch: check that the node runs", s.endpoint.url)
+	return nil, newError(ErrUnavailable, nil, "%s has ended the watch: see `hedgerow doctor`", s.endpoint.url)
 }
 
 func (s *singleStream[Response]) hadHeartbeat() bool { return false }

@@ -113,7 +113,7 @@ export async function withBulkClient<T>(
   }
 }
 
-const TIMEOUT_FIX = ": check that the node runs, or raise --timeout";
+const TIMEOUT_FIX = ": see `hedgerow doctor`, or raise --timeout";
 
 /** Replaces the timeout of one call in an error's message by `whole`, the text for the command's timeout. */
 export function withWholeTime(error: unknown, whole: string): unknown {

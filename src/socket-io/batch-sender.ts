@@ -165,5 +165,5 @@ function largeEventError(bytes: number): HedgerowError {
 }
 
 function backlogError(problem: string): HedgerowError {
-  return new HedgerowError("overloaded", `${problem}: check that the nodes run, or emit less`);
+  return new HedgerowError("overloaded", `${problem}: see \`hedgerow doctor\`, or emit less`);
 }

@@ -4827,7 +4827,7 @@ function isBareTimeout(error) {
 }
 function withFix(error) {
   if (isBareTimeout(error)) {
-    const message = `${messageOf(error)}: check that the node runs, or raise timeoutMs`;
+    const message = `${messageOf(error)}: see \`hedgerow doctor\`, or raise timeoutMs`;
     return new HedgerowError("timeout", message, { cause: error });
   }
   if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))

@@ -734,7 +734,7 @@ function largeEventError(bytes) {
   return new HedgerowError("too_large", `${problem}: store its data, and emit a link`);
 }
 function backlogError(problem) {
-  return new HedgerowError("overloaded", `${problem}: check that the nodes run, or emit less`);
+  return new HedgerowError("overloaded", `${problem}: see \`hedgerow doctor\`, or emit less`);
 }
 
 // src/socket-io/server-messages.ts

@@ -193,7 +193,7 @@ def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_call
         with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE) as held:
             own_node.pause()
             put = pool.submit(cluster.put, "k", "v", timeout=600)
-            with raises("timeout", "check that its node runs|this process was blocked"):
+            with raises("timeout", "see `hedgerow doctor`|this process was blocked"):
                 cluster.put("k", "v", timeout=0.5)
             assert held.lost.wait(LONG)
         cluster.close()

@@ -237,7 +237,7 @@ export function isBareTimeout(error: unknown): boolean {
 /** Adds the fix to the error of a failed connection or a timeout. Returns other errors unchanged. */
 export function withFix(error: unknown): unknown {
   if (isBareTimeout(error)) {
-    const message = `${messageOf(error)}: check that the node runs, or raise timeoutMs`;
+    const message = `${messageOf(error)}: see \`hedgerow doctor\`, or raise timeoutMs`;
     return new HedgerowError("timeout", message, { cause: error });
   }
   if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure)) return error;

@@ -237,7 +237,7 @@ describe("a failed call prints one line", () => {
       code: 1,
       stdout: "",
       stderr:
-        "hedgerow get: not done within 300 ms: check that the node runs, or raise --timeout (timeout)\n",
+        "hedgerow get: not done within 300 ms: see `hedgerow doctor`, or raise --timeout (timeout)\n",
     });
   });
 

@@ -26,7 +26,7 @@ test("a wait that runs out names the node's cause", async () => {
 });
 
 test.each([
-  [{ reason: "deadline" }, "a text: check that the node runs, or raise timeoutMs"],
+  [{ reason: "deadline" }, "a text: see `hedgerow doctor`, or raise timeoutMs"],
   [{ reason: "deadline", facts: { why: "no database" } }, "a text"],
   [{}, "a text"],
 ] as const)("a timeout with %j says %p", async (extras, message) => {

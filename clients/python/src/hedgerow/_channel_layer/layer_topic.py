@@ -201,4 +201,4 @@ def _seconds_until(deadline: float) -> float:
 
 
 def _backlog_error(problem: str) -> HedgerowError:
-    return HedgerowError("overloaded", f"{problem}: check that the nodes run, or send less at once")
+    return HedgerowError("overloaded", f"{problem}: see `hedgerow doctor`, or send less at once")

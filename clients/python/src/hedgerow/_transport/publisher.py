@@ -77,7 +77,7 @@ class Publisher:
         self._calls.closed.raise_if_set()
         if self._queued_bytes + size > _MAX_QUEUED_BYTES:
             problem = f"the queue of this client's messages is full, at {_MAX_QUEUED_BYTES} bytes"
-            raise HedgerowError("overloaded", f"{problem}: check that the node runs, or publish less at once")
+            raise HedgerowError("overloaded", f"{problem}: see `hedgerow doctor`, or publish less at once")
         message, headers = pb.TopicMessage(topic=topic, data=data), self._calls.connection.headers()
         call = _Publication(message, size, headers, now() + timeout, asyncio.get_running_loop().create_future())
         self._enqueue(call)
@@ -107,7 +107,7 @@ class Publisher:
 
     def _expire_queued(self, call: _Publication) -> None:
         problem = "the message was not sent in time, since earlier messages were waiting for the node"
-        fix = "check that the node runs, or raise the timeout"
+        fix = "see `hedgerow doctor`, or raise the timeout"
         self._dequeue(call)
         call.finish(call.last_error or HedgerowError("overloaded", f"{problem}: {fix}"))
 

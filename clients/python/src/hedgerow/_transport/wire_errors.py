@@ -108,7 +108,7 @@ def encoding_error(cause: BaseException) -> HedgerowError:
 def connection_error(address: str, cause: BaseException) -> HedgerowError:
     """Only a connection that was never made proves that the call had no effect."""
     if isinstance(cause, TimeoutError):
-        fix = "check that its node runs, or raise the timeout"
+        fix = "see `hedgerow doctor`, or raise the timeout"
         return HedgerowError("timeout", f"{address} did not respond in time: {fix}")
     if isinstance(cause, ConnectionError):
         fix = f'start a node there, as with "{dev_command}", or correct the address'

@@ -230,7 +230,7 @@ async def open_mirror(
     except BaseException as error:
         mirror.close()
         if isinstance(error, TimeoutError):
-            message = f"the mirror of {prefix!r} was not synced in time: check that the node runs, or raise the timeout"
+            message = f"the mirror of {prefix!r} was not synced in time: see `hedgerow doctor`, or raise the timeout"
             raise mirror._error or HedgerowError("timeout", message) from None
         raise
     return mirror

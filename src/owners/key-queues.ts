@@ -31,7 +31,7 @@ export type TurnStage = "handler" | "read" | "commit" | "slot";
 export interface KeyTurn extends HandlerGuard {
   readonly enterStage: (stage: TurnStage) => void;
   /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
-  readonly setLostWorkerCheck: (isLost: () => boolean) => void;
+  readonly setLostWorkerCheck: (isLost: () => Promise<boolean>) => void;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most alarm handlers that led to one of these messages. */
@@ -178,12 +178,12 @@ export class KeyQueues {
       waiters,
     };
     this.#queues.set(message.key, queue);
-    let isWorkerLost: (() => boolean) | undefined;
+    let isWorkerLost: (() => Promise<boolean>) | undefined;
     return {
       setLostWorkerCheck: (isLost) => {
         isWorkerLost = isLost;
       },
-      awaitsLostWorker: () => isWorkerLost?.() === true,
+      awaitsLostWorker: () => isWorkerLost?.(),
       release: () => this.#passTurn(queue),
       enterStage: (stage) => this.#enterStage(queue, stage),
       waitingMessages: () => queue.waiters?.size ?? 0,

@@ -14942,10 +14942,13 @@ class AbandonedHandlers {
     const { shutdown } = this.options;
     const ended = work.catch(() => {});
     this.#count++;
-    let hasEnded;
-    do
+    let hasEnded = await this.#endsSoon(ended);
+    while (!hasEnded && !shutdown.aborted) {
+      const isLost = observer?.awaitsLostWorker?.();
+      if (isLost === undefined || !await Promise.race([isLost, ended.then(() => true)]))
+        break;
       hasEnded = await this.#endsSoon(ended);
-    while (!hasEnded && !shutdown.aborted && observer?.awaitsLostWorker?.() === true);
+    }
     if (!hasEnded) {
       if (!shutdown.aborted) {
         this.#warn(fields);

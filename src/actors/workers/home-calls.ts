@@ -22,6 +22,8 @@ const CANCEL_AGAIN_MS = 100;
 const CANCEL_PAUSE_SHARE = 0.25;
 /** Milliseconds before each request for the confirmation of a signal. */
 const CONFIRM_AFTER_MS = 250;
+/** Milliseconds between the two confirmations that a handler ignores its signal, and the timeout of each. */
+const STUCK_CHECK_MS = 1_000;
 /** Maximum leases between two requests for a canceled step whose handler still runs. Thousands may ignore their signals. */
 const HUNG_PAUSE_LEASES = 4;
 /** Share of the lease after which a canceled step is given up, if its home says all that time that it does not have it. */
@@ -48,6 +50,7 @@ interface OpenStep {
   readonly call: StepCall;
   /** Called when the step has ended, or has had its signal. */
   onOver: (() => void) | null;
+  hasEnded: boolean;
 }
 
 /** A step at another node. */
@@ -57,7 +60,6 @@ interface SentStep {
   readonly node: ReachedNode;
   /** Aborts the call that awaits the result. */
   readonly call: AbortController;
-  readonly waiting: WaitingStep;
   phase: "running" | "canceled" | "ended";
   /** Infinity while this node renews the step's lease. */
   leaseEndsAt: number;
@@ -79,8 +81,9 @@ export class HomeCalls {
     signal: AbortSignal,
     waiting: WaitingStep,
   ): Promise<StepResult | null> {
-    const step: OpenStep = { home, call, onOver: null };
+    const step: OpenStep = { home, call, onOver: null, hasEnded: false };
     this.#open.add(step);
+    waiting.setLostWorkerCheck?.(() => this.#isWorkerLost(step));
     try {
       const result =
         home === this.options.self
@@ -89,6 +92,7 @@ export class HomeCalls {
       if (result?.mayRunMs) await this.awaitGrantEnd(result.mayRunMs, waiting);
       return result;
     } finally {
+      step.hasEnded = true;
       this.#open.delete(step);
       step.onOver?.();
     }
@@ -110,13 +114,11 @@ export class HomeCalls {
 
   /** Resolves at the end of a canceled step, at its worker's confirmation, or at the end of its lease. */
   async #awaitSignal(step: OpenStep): Promise<void> {
-    const { clock, peers, self, home, timing } = this.options;
-    const { run } = step.call;
+    const { clock, timing } = this.options;
     using wait = new Operation(clock, "signal", {}, timing.stepLeaseOverMs);
     const { signal } = wait;
     step.onOver = () => wait.abandon();
     this.#open.delete(step);
-    const options = { timeoutMs: timing.stepLeaseOverMs, signal };
     // Most handlers end at their signals, and need no confirmation.
     while (
       await sleep(clock, CONFIRM_AFTER_MS, signal).then(
@@ -124,24 +126,39 @@ export class HomeCalls {
         () => false,
       )
     ) {
-      const confirmation =
-        step.home === self
-          ? home.confirmSignal(run, signal)
-          : peers.unary(step.home, cancelStep, { run, awaitsSignal: true }, options).then(
-              ({ isKnown }) => isKnown,
-              () => false,
-            );
-      if (await confirmation) return;
+      if (await this.#confirmSignal(step, timing.stepLeaseOverMs, signal)) return;
     }
   }
 
+  /**
+   * Whether something else than its handler may delay a canceled step. The handler is to blame only if its worker
+   * confirms the signal twice without a result, since the first confirmation may have brought that signal.
+   */
+  async #isWorkerLost(step: OpenStep): Promise<boolean> {
+    if (step.hasEnded) return false;
+    if (!(await this.#confirmSignal(step, STUCK_CHECK_MS))) return true;
+    await sleep(this.options.clock, STUCK_CHECK_MS);
+    return step.hasEnded || !(await this.#confirmSignal(step, STUCK_CHECK_MS));
+  }
+
+  /** Whether a worker has the canceled step, and confirms its signal in time. */
+  async #confirmSignal(
+    { home, call: { run } }: OpenStep,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const { clock, peers, self } = this.options;
+    using wait = new Operation(clock, "signal", { signal }, timeoutMs);
+    if (home === self) return await this.options.home.confirmSignal(run, wait.signal);
+    const request = { run, awaitsSignal: true };
+    const response = peers.unary(home, cancelStep, request, { timeoutMs, signal });
+    return (await response.catch(() => null))?.isKnown === true;
+  }
+
   /** Keeps the key's turn while a handler without a result may still lack its signal. An attempt does not time out meanwhile. */
-  awaitGrantEnd(mayRunMs: number, { attempt, setLostWorkerCheck }: WaitingStep): Promise<void> {
-    const { clock } = this.options;
-    const endsAt = clock.now() + mayRunMs;
+  awaitGrantEnd(mayRunMs: number, { attempt }: WaitingStep): Promise<void> {
     attempt?.restartTimeout(mayRunMs);
-    setLostWorkerCheck?.(() => clock.now() <= endsAt);
-    return sleep(clock, mayRunMs);
+    return sleep(this.options.clock, mayRunMs);
   }
 
   /**
@@ -150,20 +167,17 @@ export class HomeCalls {
    */
   async cancel(step: SentStep): Promise<void> {
     const { peers, clock, leaseMs, stepLeases } = this.options;
-    const { home, run, node, call, waiting } = step;
+    const { home, run, node, call } = step;
     const maxPauseMs = CANCEL_PAUSE_SHARE * leaseMs;
     if (step.phase !== "running") return;
     step.phase = "canceled";
     step.leaseEndsAt = stepLeases.end(run, home);
     let unknownSince = Infinity;
-    let isConfirmed = false;
-    waiting.setLostWorkerCheck?.(() => !isConfirmed && step.phase === "canceled");
     // A home that is out of reach cancels the steps by itself.
     for (let pauseMs = CANCEL_AGAIN_MS; step.phase === "canceled" && !node.lost.aborted;) {
       const response = await peers
         .unary(home, cancelStep, { run }, { timeoutMs: maxPauseMs })
         .catch(() => null);
-      isConfirmed ||= response?.isKnown === true;
       if (response?.isKnown) [unknownSince, pauseMs] = [Infinity, Math.max(pauseMs, maxPauseMs)];
       else if (response !== null) {
         unknownSince = Math.min(unknownSince, clock.now());
@@ -185,15 +199,7 @@ export class HomeCalls {
     if (node === undefined) return null;
     const call = new AbortController();
     const { run } = request;
-    const step: SentStep = {
-      home,
-      run,
-      node,
-      call,
-      waiting,
-      phase: "running",
-      leaseEndsAt: Infinity,
-    };
+    const step: SentStep = { home, run, node, call, phase: "running", leaseEndsAt: Infinity };
     stepLeases.begin(run, home);
     const unfollowSignal = onAbort(signal, () => void this.cancel(step));
     const unfollowNode = onAbort(node.lost, () => call.abort());

@@ -121,7 +121,9 @@ export class WorkerDirectory {
 
   /** End of this node's last pause that was long enough to put it out of the other nodes' reach. */
   get resumedAt(): number {
-    return this.#resumedAt;
+    // After a pause the queued requests run before the tick.
+    const now = this.options.clock.now();
+    return now - this.#tickedAt >= this.#silenceMs ? now : this.#resumedAt;
   }
 
   groupsOf(prefix: string): readonly WorkerGroup[] {
@@ -203,7 +205,7 @@ export class WorkerDirectory {
     const { clock, self, timing, members } = this.options;
     this.#tick = clock.schedule(timing.syncEveryMs, () => this.#onTick());
     const now = clock.now();
-    if (now - this.#tickedAt >= this.#silenceMs) this.#resumedAt = now;
+    this.#resumedAt = this.resumedAt;
     this.#tickedAt = now;
     for (const [address, { askedAt }] of this.#listings)
       if (now - askedAt >= this.#silenceMs) this.#lose(address);

@@ -33,16 +33,17 @@ export class WorkerGrant {
     return Math.max(0, this.#endsAt - this.clock.now());
   }
 
-  /** Applies a renewal, and grants `forMs` milliseconds. Returns the tokens of the response, by shard. */
-  renew(
-    { applied, sequence, inUse }: RenewAttachmentRequest,
-    forMs: number,
-  ): Readonly<Record<number, string>> {
+  /** Applies a renewal's report of the grant. If the worker has lost it, the next grant has a new token. */
+  confirm({ applied, inUse }: RenewAttachmentRequest): void {
     // A request that has crossed the first response with a token says nothing about that token.
     if (this.#listedSince > 0n && applied >= this.#listedSince) {
       this.#isInUse = inUse?.shardTokens[this.shard] === String(this.#token);
       if (!this.#isInUse) this.#replaceToken();
     }
+  }
+
+  /** Grants `forMs` milliseconds in the response to a renewal. Returns the tokens of that response, by shard. */
+  extend(sequence: bigint, forMs: number): Readonly<Record<number, string>> {
     if (forMs <= 0 && this.#listedSince > 0n) this.#isWithdrawn = true;
     if (forMs <= 0 || this.#isWithdrawn) return {};
     const now = this.clock.now();

@@ -22,8 +22,6 @@ const INTERRUPTED_MS = 1_000;
 const NO_STREAM_SHARE = 0.4;
 /** Share of the lease below which a granted time shows trouble of the home: its session expires, or a node is silent. */
 const SHORT_GRANT_SHARE = 0.25;
-/** Leases after a home's pause within which an abandoned attachment expires. A queued renewal may first extend it. */
-const AFTER_PAUSE_LEASES = 1.25;
 
 interface WorkerOptions {
   readonly clock: Clock;
@@ -44,6 +42,16 @@ interface WorkerOptions {
 
 type Failure = Extract<DeliveryOutcome, { case: "failure" }>;
 
+/** A delivered step without a result. */
+export interface DeliveredStep {
+  readonly call: StepCall;
+  readonly signal: AbortSignal;
+  /** The token of the grant under which it was delivered. */
+  readonly token: string;
+  /** Who has first put that grant at risk, or ended it: "How a step ends" in DESIGN.md. */
+  grantEndedBy: "home" | "worker" | null;
+}
+
 /** One worker at its home. Delivers steps under its grant, and finds out how each has ended. */
 export class Worker {
   readonly id: number;
@@ -60,10 +68,12 @@ export class Worker {
   readonly open = { steps: 0, attempts: 0 };
   /** The number of steps that had no result when the attachment ended; null while it is live. */
   #openAtEnd: number | null = null;
-  /** When the home last granted a short time or none, since it lacked its session, another node or the stream. */
-  #shortGrantAt = -Infinity;
-  /** The delivered steps without a result, by their runs. */
-  readonly #steps = new Map<string, { readonly call: StepCall; readonly signal: AbortSignal }>();
+  /** `sequence` of the newest renewal that got a short time or none, since the home lacked its session, a node or the stream. */
+  #shortSequence = -1n;
+  /** The home's newest pause: its end, and `sequence` of the last renewal before it. */
+  #pause: { readonly endedAt: number; readonly sequence: bigint };
+  /** By their runs. */
+  readonly #steps = new Map<string, DeliveredStep>();
   /** `sequence` and `applied` of the newest renewal. */
   #renewal = { sequence: 0n, applied: 0n };
   readonly #changed: ConditionVariable;
@@ -74,6 +84,7 @@ export class Worker {
     this.scope = options.scope;
     this.grant = new WorkerGrant(options.clock, options.shard);
     this.slots = new WorkerSlots(options.attachment.stateHandlers);
+    this.#pause = { endedAt: options.clock.now(), sequence: -1n };
     this.#changed = new ConditionVariable(options.clock);
   }
 
@@ -130,11 +141,16 @@ export class Worker {
     const closedMs = this.options.clock.now() - (outbox.streamClosedAt ?? Infinity);
     const hasLostStream = closedMs > NO_STREAM_SHARE * leaseMs;
     const isWanted = this.phase !== "withdrawn" && roles.owns && !hasLostStream;
-    const isShort = forMs < SHORT_GRANT_SHARE * leaseMs;
-    // A blocked worker may lose its stream too, but its grant has then expired.
-    if (isShort || (hasLostStream && this.grant.token !== null))
-      this.#shortGrantAt = this.options.clock.now();
-    const tokens = this.grant.renew(request, isWanted ? forMs : 0);
+    this.#recordPause();
+    this.grant.confirm(request);
+    const { token } = this.grant;
+    for (const step of this.#steps.values())
+      if (step.token !== token) step.grantEndedBy ??= "worker";
+    if (hasLostStream || forMs < SHORT_GRANT_SHARE * leaseMs) {
+      this.#shortSequence = request.sequence;
+      this.#blameHome();
+    }
+    const tokens = this.grant.extend(request.sequence, isWanted ? forMs : 0);
     this.#renewal = { sequence: request.sequence, applied: request.applied };
     this.#changed.wakeAll();
     return tokens;
@@ -186,11 +202,19 @@ export class Worker {
     const attempts = call.asAttempt === undefined ? 0 : 1;
     this.open.steps++;
     this.open.attempts += attempts;
-    this.#steps.set(call.run, { call, signal });
+    const isAtRisk = this.#hasHomePaused() || this.#renewal.applied <= this.#shortSequence;
+    const delivered: DeliveredStep = {
+      call,
+      signal,
+      token,
+      grantEndedBy: isAtRisk ? "home" : null,
+    };
+    this.#steps.set(call.run, delivered);
     const outcome = await outbox.deliver(
       { fields, deadline, signal, outlivesSender: false },
       token,
     );
+    this.#recordPause();
     this.#steps.delete(call.run);
     const wasAlone = isAlone && (this.#openAtEnd ?? this.open.steps) === 1;
     this.open.steps--;
@@ -209,28 +233,34 @@ export class Worker {
       case "lost":
         if (this.phase !== "serving")
           return { end: RunStepEnd.INTERRUPTED, mayRunMs: this.grant.openForMs };
-        if (this.#hasHomePaused) return { end: RunStepEnd.INTERRUPTED };
+        if (this.#hasHomePaused()) return { end: RunStepEnd.INTERRUPTED };
         return { end: stopsInOrder(this.attachment) ? RunStepEnd.INTERRUPTED : crash };
       case "failure":
-        return await this.#resultOfFailure(call, outcome, { token, crash, signal });
+        return await this.#resultOfFailure(delivered, outcome, crash);
     }
   }
 
-  /** Whether a pause of the home explains the end of a grant, or of the attachment. */
-  get #hasHomePaused(): boolean {
-    const { clock, resumedAt } = this.options;
-    return clock.now() - resumedAt() < AFTER_PAUSE_LEASES * this.attachment.leaseMs;
+  /** Whether the worker has applied no response since a pause of the home, and so may have given the home up. */
+  #hasHomePaused(): boolean {
+    this.#recordPause();
+    return this.#renewal.applied <= this.#pause.sequence;
   }
 
-  /** Whether the home's own trouble explains the end of a grant. */
-  get #hasHadShortGrant(): boolean {
-    return this.options.clock.now() - this.#shortGrantAt < this.attachment.leaseMs;
+  #recordPause(): void {
+    const endedAt = this.options.resumedAt();
+    if (endedAt <= this.#pause.endedAt) return;
+    this.#pause = { endedAt, sequence: this.#renewal.sequence };
+    this.#blameHome();
+  }
+
+  #blameHome(): void {
+    for (const step of this.#steps.values()) step.grantEndedBy ??= "home";
   }
 
   async #resultOfFailure(
-    { key, step, asAttempt }: StepCall,
+    { call: { key, step, asAttempt }, signal, token, grantEndedBy }: DeliveredStep,
     { value, hasExited, wasInterrupted }: Failure,
-    { token, crash, signal }: { token: string; crash: RunStepEnd; signal: AbortSignal },
+    crash: RunStepEnd,
   ): Promise<StepResult> {
     const { attachment, grant } = this;
     const isAttempt = asAttempt !== undefined;
@@ -248,7 +278,7 @@ export class Worker {
     else if (isAttempt && attachment.detachedAt !== null) end = crash;
     // The attachment may end before that renewal arrives, at a detach or at the home's stop.
     else if ((hasLapsed() || (wasInterrupted && !isAttempt)) && !hasExited)
-      return this.#hasHomePaused || this.#hasHadShortGrant
+      return grantEndedBy === "home"
         ? { end: RunStepEnd.INTERRUPTED }
         : { end: RunStepEnd.LAPSED, failure };
 

@@ -20,7 +20,7 @@ export interface StuckObserver {
   /** Called when the handler continues long after its signal has aborted. */
   readonly markStuck: () => void;
   /** Whether the work only waits for a worker that is out of reach. Meanwhile it does not count as stuck. */
-  readonly awaitsLostWorker?: (() => boolean) | undefined;
+  readonly awaitsLostWorker?: (() => Promise<boolean> | undefined) | undefined;
 }
 
 /**
@@ -45,9 +45,12 @@ export class AbandonedHandlers {
     const { shutdown } = this.options;
     const ended = work.catch(() => {}); // no caller reads the outcome any more
     this.#count++;
-    let hasEnded: boolean;
-    do hasEnded = await this.#endsSoon(ended);
-    while (!hasEnded && !shutdown.aborted && observer?.awaitsLostWorker?.() === true);
+    let hasEnded = await this.#endsSoon(ended);
+    while (!hasEnded && !shutdown.aborted) {
+      const isLost = observer?.awaitsLostWorker?.();
+      if (isLost === undefined || !(await Promise.race([isLost, ended.then(() => true)]))) break;
+      hasEnded = await this.#endsSoon(ended);
+    }
     if (!hasEnded) {
       if (!shutdown.aborted) {
         this.#warn(fields);

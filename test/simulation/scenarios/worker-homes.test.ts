@@ -485,6 +485,25 @@ test("no handler is blamed while a silent home has not confirmed its cancellatio
   expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
 });
 
+test.each([
+  ["its home pauses", ({ cluster, home }: HomeStory) => cluster.pause(home)],
+  ["its worker is cut off", WORKER_LINK_FAULTS["the worker is cut off"]],
+])(
+  "a handler that ends soon after its signal is not blamed if %s after the cancellation",
+  (_, fault) => {
+    const story = new HomeStory({ leaseMs: 30_000 });
+    const first = story.begin((step) => untilAborted(step).finally(() => story.sleep(500)), 200);
+    story.replaceWorker();
+    expect(story.outcome(first).error?.code).toBe("timeout");
+    story.pass(200);
+    expect(story.times.signaled).toBeLessThan(story.now);
+    story.worker.link.requests = { ...story.worker.link.requests, loss: 1 };
+    fault(story);
+    story.pass(8_000);
+    expect(story.warnings.filter(({ text }) => text.includes("still runs"))).toEqual([]);
+  },
+);
+
 test("a handler that ignores its signal is blamed once a silent home has confirmed the cancellation", () => {
   const story = new HomeStory({ leaseMs: 30_000 });
   void story.begin(() => story.sleep(60_000), 200);
@@ -590,6 +609,46 @@ test("if a worker's grant ends because its streams are refused, the attempt does
   story.cluster.network.healAll();
   story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
   expect(story.handlers.attempts).toEqual([1, 1]);
+});
+
+/** Faults of the home that end its worker's grant, and pass. */
+const GRANT_FAULTS = {
+  "is cut off from the database"(story: HomeStory) {
+    story.cluster.storeFaults.cutOff = new Set([story.home.address]);
+  },
+  "has withdrawn the grant of a worker without a stream"(story: HomeStory) {
+    story.cutOffHome(story.sender);
+    story.routeStream(story.sender);
+    story.pass(0.4 * LEASE_MS);
+    story.cluster.network.healAll();
+  },
+};
+
+test.each(Object.keys(GRANT_FAULTS) as (keyof typeof GRANT_FAULTS)[])(
+  "if a handler goes on for two leases after its home %s, the attempt does not count",
+  (fault) => {
+    const story = new HomeStory();
+    story.routeStream(story.home);
+    beginAlarm(story, (step) => untilAborted(step).finally(() => story.sleep(2 * LEASE_MS)));
+    GRANT_FAULTS[fault](story);
+    story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
+    expect(story.handlers.attempts).toEqual([1, 1]);
+  },
+);
+
+test("if a worker's own silence ends its grant, the attempt counts although the home loses the database before the result", () => {
+  const story = new HomeStory();
+  const { cluster, home, worker } = story;
+  story.routeStream(home);
+  beginAlarm(story, (step) => untilAborted(step).finally(() => story.sleep(1.5 * LEASE_MS)));
+  const { requests } = worker.link;
+  worker.link.requests = { ...requests, loss: 1 };
+  story.pass(0.6 * LEASE_MS);
+  worker.link.requests = requests;
+  story.pass(0.5 * LEASE_MS);
+  cluster.storeFaults.cutOff = new Set([home.address]);
+  story.until("the next attempt", 10 * LEASE_MS, () => story.handlers.attempts.length > 1);
+  expect(story.handlers.attempts).toEqual([1, 2]);
 });
 
 test.each([0.8, 1.05, 3])(

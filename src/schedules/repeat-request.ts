@@ -7,8 +7,8 @@ import {
   type StoredRun,
 } from "./schedule-state.ts";
 
-/** A schedule whose lock the caller holds. */
-interface RepeatedSchedule {
+/** A schedule with its history. */
+export interface RepeatedSchedule {
   /** How error messages name the schedule. */
   readonly what: string;
   readonly state: ScheduleState;

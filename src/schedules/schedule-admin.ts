@@ -1,3 +1,4 @@
+import { checkEntryId } from "../api/checks/keys.ts";
 import { checkScheduleName, SCHEDULE_PREFIX } from "../api/checks/schedules.ts";
 import { HedgerowError } from "../errors.ts";
 import { nameOfRow } from "../lease/row-name.ts";
@@ -10,6 +11,13 @@ import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "../api/schedules.ts";
 import { SHARED_WAIT_GAP_MS } from "./client-workers.ts";
+import {
+  earlierRequest,
+  type ManualRequest,
+  requestedRun,
+  requestTimeOf,
+  withRequestId,
+} from "./manual-requests.ts";
 import { repeatRequest } from "./repeat-request.ts";
 import { beginPause, endPause, isPaused, withPauseChange } from "./schedule-pause.ts";
 import { type FencedWrite, RECENT_RUNS } from "./schedule-rows.ts";
@@ -22,7 +30,6 @@ import {
   type Pause,
   runInfo,
   type ScheduleState,
-  type StoredRun,
 } from "./schedule-state.ts";
 import {
   SCHEDULE_LEASE_MS,
@@ -147,21 +154,22 @@ export class ScheduleAdmin {
     peers.wakeAll(name, { deleted: true });
   }
 
-  /** Stores a request for a run, and waits until a process has begun the run. */
-  async runNow(name: string, call: CallOptions = {}): Promise<RunInfo> {
+  /** Stores a request for a run, and waits until a process has begun the run. A repeated `id` gets its first run. */
+  async runNow(name: string, call: CallOptions = {}, id?: string): Promise<RunInfo> {
     using operation = this.#operation(name, call);
-    return await this.#runByHand(name, operation, async (_, now) => ({ requestedAt: now }));
+    return await this.#runByHand(name, operation, async (_, now) => ({ requestedAt: now }), id);
   }
 
   /** Like `runNow`, but for a past time in milliseconds since the epoch. */
-  async repeat(name: string, time: number, call: CallOptions = {}): Promise<RunInfo> {
+  async repeat(name: string, time: number, call: CallOptions = {}, id?: string): Promise<RunInfo> {
     using operation = this.#operation(name, call);
     const { rows } = this.options;
     const { signal, what } = operation;
-    return await this.#runByHand(name, operation, async (state, now) => {
+    const rule: RequestRule = async (state, now) => {
       const history = await rows.history(name, state.runs, { signal });
       return { repeat: repeatRequest({ what, state, history }, time, now) };
-    });
+    };
+    return await this.#runByHand(name, operation, rule, id);
   }
 
   /** Pauses the schedule: no scheduled attempt begins after the call. */
@@ -208,14 +216,21 @@ export class ScheduleAdmin {
     }
   }
 
-  async #runByHand(name: string, operation: Operation, rule: RequestRule): Promise<RunInfo> {
+  async #runByHand(
+    name: string,
+    operation: Operation,
+    rule: RequestRule,
+    id: string | undefined,
+  ): Promise<RunInfo> {
     const { what } = operation;
+    if (id !== undefined) checkEntryId(id);
     if (this.options.restoreHold.isHeld) throw restoreHoldError(`${what} cannot run`);
     await this.#awaitState(name, operation);
-    const requestedAt = await this.#request(name, operation, rule);
-    let run: StoredRun | undefined;
+    const request = await this.#requestOnce(name, operation, rule, id);
+    const { requestedAt } = request;
+    let { run } = request;
     try {
-      run = await this.#awaitRun(name, requestedAt, operation);
+      run ??= await this.#awaitRun(name, requestedAt, operation);
       run ??= await this.#withdraw(name, requestedAt, operation);
     } catch (error) {
       // The request is already stored, so the run may still begin.
@@ -226,19 +241,57 @@ export class ScheduleAdmin {
     throw new HedgerowError("no_handler", `${problem}: start one that declares the schedule`);
   }
 
+  /** Like `#request`, but finds the request of an earlier call with this id even while its run holds the lock. */
+  async #requestOnce(
+    name: string,
+    operation: Operation,
+    rule: RequestRule,
+    id: string | undefined,
+  ): Promise<ManualRequest> {
+    try {
+      return await this.#request(name, operation, rule, id);
+    } catch (error) {
+      if (id === undefined || !HedgerowError.is(error, "taken")) throw error;
+      const state = await this.options.rows.state(name, { signal: operation.signal });
+      const earlier = state && (await this.#findRequest(name, state, id, operation));
+      if (earlier === null) throw error;
+      return earlier;
+    }
+  }
+
   /**
-   * Stores a request for a manual run, and returns the request's time. Throws `taken` if another request is younger
-   * than `BEGIN_WITHIN_MS`. Any other request is replaced, since its caller has stopped waiting.
+   * Stores a request for a manual run, unless an earlier call with this id has. Throws `taken` if another request is
+   * younger than `BEGIN_WITHIN_MS`. Any other request is replaced, since its caller has stopped waiting.
    */
-  async #request(name: string, operation: Operation, rule: RequestRule): Promise<number> {
+  async #request(
+    name: string,
+    operation: Operation,
+    rule: RequestRule,
+    id: string | undefined,
+  ): Promise<ManualRequest> {
+    let earlier: ManualRequest | null = null;
     const requested = await this.#change(name, operation, async (state) => {
+      earlier = await this.#findRequest(name, state, id, operation);
+      if (earlier !== null) return state;
       const now = wallMs(this.options.runtime.clock);
       if (Math.abs(now - requestTimeOf(state)) >= BEGIN_WITHIN_MS)
-        return { ...state, ...NO_REQUEST, ...(await rule(state, now)) };
+        return withRequestId({ ...state, ...NO_REQUEST, ...(await rule(state, now)) }, id);
       const problem = `${operation.what} has a request for a run that has not begun yet`;
       throw new HedgerowError("taken", `${problem}: check its history in a few seconds`);
     });
-    return requestTimeOf(requested);
+    return earlier ?? { requestedAt: requestTimeOf(requested) };
+  }
+
+  async #findRequest(
+    name: string,
+    state: ScheduleState,
+    id: string | undefined,
+    { signal, what }: Operation,
+  ): Promise<ManualRequest | null> {
+    const requestedAt = state.requestIds?.find((each) => each.id === id)?.requestedAt;
+    if (requestedAt === undefined) return null;
+    const history = await this.options.rows.history(name, state.runs, { signal });
+    return earlierRequest({ what, state, history }, requestedAt);
   }
 
   async #awaitRun(name: string, requestedAt: number, { signal }: Operation) {
@@ -249,7 +302,7 @@ export class ScheduleAdmin {
       // client that runs the job has no call open at any node.
       if (waitMs === POLL_MS.first || waitMs === POLL_MS.longest) peers.wakeAll(name);
       await sleep(runtime.clock, waitMs, signal);
-      const run = requestedRun(await rows.state(name, { signal }), requestedAt);
+      const run = requestedRun((await rows.state(name, { signal }))?.runs, requestedAt);
       if (run !== undefined) return run;
       waitMs = Math.min(2 * waitMs, POLL_MS.longest);
     }
@@ -262,9 +315,9 @@ export class ScheduleAdmin {
       const state = await this.#change(name, operation, (state) =>
         requestTimeOf(state) === requestedAt ? { ...state, ...NO_REQUEST } : state,
       );
-      return requestedRun(state, requestedAt);
+      return requestedRun(state.runs, requestedAt);
     } catch (cause) {
-      const run = requestedRun(await this.options.rows.state(name, {}), requestedAt);
+      const run = requestedRun((await this.options.rows.state(name, {}))?.runs, requestedAt);
       if (run !== undefined) return run;
       const message = `${operation.what}: the run has not begun, but may still: check its history`;
       throw new HedgerowError("outcome_unknown", message, { cause });
@@ -390,15 +443,6 @@ function fencedWrite({ name, token }: HeldLock, signal: AbortSignal): FencedWrit
 function lastSkipOf(state: ScheduleState | null): number | undefined {
   const recent = state?.runs.slice(0, RECENT_RUNS);
   return recent?.find(({ outcome, paused }) => outcome === "skipped" && !paused)?.ended;
-}
-
-/** When the state's request for a run was made; 0 if it has none. */
-function requestTimeOf({ requestedAt, repeat }: ScheduleState): number {
-  return requestedAt ?? repeat?.requestedAt ?? 0;
-}
-
-function requestedRun(state: ScheduleState | null, requestedAt: number): StoredRun | undefined {
-  return state?.runs.find((run) => run.manual && (run.requestedAt ?? run.time) === requestedAt);
 }
 
 function runningError(name: string): HedgerowError {

@@ -27,7 +27,7 @@ const PAUSE_PREFIX = `${SCHEDULE_ROWS}pause/`;
  * to a second row, the archive.
  */
 export const RECENT_RUNS = 10;
-const KEPT_RUNS = 100;
+export const KEPT_RUNS = 100;
 
 /** The rows of a schedule as read. null: the row does not exist. */
 export interface StoredSchedule {

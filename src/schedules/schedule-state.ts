@@ -73,6 +73,12 @@ export interface RepeatRequest extends Pick<StoredRun, "time" | "attempt"> {
   readonly superseded?: true | undefined;
 }
 
+/** A request for a manual run whose caller has given an id. */
+export interface IdentifiedRequest {
+  readonly id: string;
+  readonly requestedAt: number;
+}
+
 /** A cluster whose processes declare the schedule. */
 export interface DeclaringCluster {
   /** The name of the lock that the cluster's leader holds. */
@@ -125,6 +131,8 @@ export interface ScheduleState {
   readonly requestedAt?: number | undefined;
   /** A request to repeat a past time, until its run begins. */
   readonly repeat?: RepeatRequest | undefined;
+  /** The newest requests with an id, newest first. They stay after their runs. */
+  readonly requestIds?: readonly IdentifiedRequest[] | undefined;
   /** The clusters whose processes declare the schedule. Absent in stored data from before 0.10.0. */
   readonly clusters?: readonly DeclaringCluster[] | undefined;
   readonly lastSuccess?: number | undefined;
@@ -277,6 +285,7 @@ const REPEAT: Checks<RepeatRequest> = {
   requestedAt: isTime,
   superseded: optional(isTrue),
 };
+const REQUEST_ID: Checks<IdentifiedRequest> = { id: isText, requestedAt: isTime };
 const CLUSTER: Checks<DeclaringCluster> = { name: isText, missed: isCount };
 const PAUSE: Checks<Pause> = { from: isTime, until: optional(isTime), keepsRun: optional(isTrue) };
 const isPause: Check = (value) => matches(value, PAUSE);
@@ -295,6 +304,9 @@ const STATE: Checks<StateRow> = {
   timeoutMs: optional(isTime),
   requestedAt: optional(isTime),
   repeat: optional((value) => matches(value, REPEAT)),
+  requestIds: optional(
+    (value) => Array.isArray(value) && value.every((each) => matches(each, REQUEST_ID)),
+  ),
   clusters: optional(
     (value) => Array.isArray(value) && value.every((each) => matches(each, CLUSTER)),
   ),

@@ -518,7 +518,8 @@ type HedgerowServiceClient interface {
 	// - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
 	// - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
 	//   schedule.
-	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+	//   ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
 	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
@@ -1987,7 +1988,8 @@ type HedgerowServiceHandler interface {
 	// - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
 	// - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
 	//   schedule.
-	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+	// - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+	//   ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
 	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still

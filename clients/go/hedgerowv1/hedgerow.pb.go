@@ -7004,7 +7004,9 @@ type Claimant struct {
 	// Time of the acquisition. Absent for a waiter, and for a permit that an earlier leader granted.
 	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	// Whether the lock or permit was revoked. It still counts until its lease has expired.
-	Revoked       bool `protobuf:"varint,6,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	Revoked bool `protobuf:"varint,6,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	// Tells this permit from the owner's next one. Absent for a lock and a waiter, and if the leader runs 0.11.0.
+	PermitId      *string `protobuf:"bytes,7,opt,name=permit_id,json=permitId,proto3,oneof" json:"permit_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7079,6 +7081,13 @@ func (x *Claimant) GetRevoked() bool {
 		return x.Revoked
 	}
 	return false
+}
+
+func (x *Claimant) GetPermitId() string {
+	if x != nil && x.PermitId != nil {
+		return *x.PermitId
+	}
+	return ""
 }
 
 type RevokeLockRequest struct {
@@ -7193,7 +7202,10 @@ type RevokePermitRequest struct {
 	// Name of the semaphore.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The `owner` that Claims showed.
-	Owner         string `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner string `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`
+	// The `permit_id` that Claims showed. If the owner has another permit now, the call fails with `conflict`. Unset:
+	// revokes the owner's current permit.
+	PermitId      *string `protobuf:"bytes,3,opt,name=permit_id,json=permitId,proto3,oneof" json:"permit_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7238,6 +7250,13 @@ func (x *RevokePermitRequest) GetName() string {
 func (x *RevokePermitRequest) GetOwner() string {
 	if x != nil {
 		return x.Owner
+	}
+	return ""
+}
+
+func (x *RevokePermitRequest) GetPermitId() string {
+	if x != nil && x.PermitId != nil {
+		return *x.PermitId
 	}
 	return ""
 }
@@ -9178,7 +9197,10 @@ type ChangeAlarmRequest struct {
 	//	*ChangeAlarmRequest_Retry
 	//	*ChangeAlarmRequest_Set
 	//	*ChangeAlarmRequest_Cancel
-	Change        isChangeAlarmRequest_Change `protobuf_oneof:"change"`
+	Change isChangeAlarmRequest_Change `protobuf_oneof:"change"`
+	// Your id for the change, 1 to 128 bytes. For 24 hours, a repeated call with the same id gets the first call's
+	// response, and changes nothing. Nodes before 0.12.0 do not know this field.
+	Id            *string `protobuf:"bytes,6,opt,name=id,proto3,oneof" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9259,6 +9281,13 @@ func (x *ChangeAlarmRequest) GetCancel() bool {
 		}
 	}
 	return false
+}
+
+func (x *ChangeAlarmRequest) GetId() string {
+	if x != nil && x.Id != nil {
+		return *x.Id
+	}
+	return ""
 }
 
 type isChangeAlarmRequest_Change interface {
@@ -9898,7 +9927,10 @@ func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
 type RunScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the schedule.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Your id for the request, 1 to 128 bytes. A repeated call with the same id gets the first call's run, and starts no
+	// other. A schedule keeps the ids of its last 10 requests. Nodes before 0.12.0 do not know this field.
+	Id            *string `protobuf:"bytes,2,opt,name=id,proto3,oneof" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9936,6 +9968,13 @@ func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
 func (x *RunScheduleRequest) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *RunScheduleRequest) GetId() string {
+	if x != nil && x.Id != nil {
+		return *x.Id
 	}
 	return ""
 }
@@ -9990,7 +10029,9 @@ type RepeatRunRequest struct {
 	// Name of the schedule.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The scheduled time to repeat.
-	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	Time *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
+	// As in RunScheduleRequest.
+	Id            *string `protobuf:"bytes,3,opt,name=id,proto3,oneof" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10037,6 +10078,13 @@ func (x *RepeatRunRequest) GetTime() *timestamppb.Timestamp {
 		return x.Time
 	}
 	return nil
+}
+
+func (x *RepeatRunRequest) GetId() string {
+	if x != nil && x.Id != nil {
+		return *x.Id
+	}
+	return ""
 }
 
 type RepeatRunResponse struct {
@@ -17204,23 +17252,29 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x14\n" +
 	"\x05token\x18\a \x01(\tR\x05token\x128\n" +
 	"\n" +
-	"lease_left\x18\b \x01(\v2\x19.google.protobuf.DurationR\tleaseLeft\"\xc9\x01\n" +
+	"lease_left\x18\b \x01(\v2\x19.google.protobuf.DurationR\tleaseLeft\"\xf9\x01\n" +
 	"\bClaimant\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x121\n" +
 	"\x06waited\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n" +
-	"\arevoked\x18\x06 \x01(\bR\arevoked\"=\n" +
+	"\arevoked\x18\x06 \x01(\bR\arevoked\x12 \n" +
+	"\tpermit_id\x18\a \x01(\tH\x00R\bpermitId\x88\x01\x01B\f\n" +
+	"\n" +
+	"_permit_id\"=\n" +
 	"\x11RevokeLockRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\"w\n" +
 	"\x12RevokeLockResponse\x12-\n" +
 	"\x06holder\x18\x01 \x01(\v2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n" +
-	"\afree_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06freeIn\"?\n" +
+	"\afree_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06freeIn\"o\n" +
 	"\x13RevokePermitRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05owner\x18\x02 \x01(\tR\x05owner\"y\n" +
+	"\x05owner\x18\x02 \x01(\tR\x05owner\x12 \n" +
+	"\tpermit_id\x18\x03 \x01(\tH\x00R\bpermitId\x88\x01\x01B\f\n" +
+	"\n" +
+	"_permit_id\"y\n" +
 	"\x14RevokePermitResponse\x12-\n" +
 	"\x06holder\x18\x01 \x01(\v2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n" +
 	"\afree_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06freeIn\"7\n" +
@@ -17371,14 +17425,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06oldest\x18\x04 \x01(\v2\x18.hedgerow.v1.RunningStepR\x06oldest\x124\n" +
 	"\bfull_for\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\afullFor\"&\n" +
 	"\x0eDeclaredAlarms\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"\xa6\x01\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"\xc2\x01\n" +
 	"\x12ChangeAlarmRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x05retry\x18\x03 \x01(\bH\x00R\x05retry\x12.\n" +
 	"\x03set\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x03set\x12\x18\n" +
-	"\x06cancel\x18\x05 \x01(\bH\x00R\x06cancelB\b\n" +
-	"\x06change\"\xab\x01\n" +
+	"\x06cancel\x18\x05 \x01(\bH\x00R\x06cancel\x12\x13\n" +
+	"\x02id\x18\x06 \x01(\tH\x01R\x02id\x88\x01\x01B\b\n" +
+	"\x06changeB\x05\n" +
+	"\x03_id\"\xab\x01\n" +
 	"\x13ChangeAlarmResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\bR\achanged\x12\x14\n" +
 	"\x05fired\x18\x02 \x01(\bR\x05fired\x124\n" +
@@ -17428,14 +17484,18 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x13ScheduleRunsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"B\n" +
 	"\x14ScheduleRunsResponse\x12*\n" +
-	"\x04runs\x18\x01 \x03(\v2\x16.hedgerow.v1.RunStatusR\x04runs\"(\n" +
+	"\x04runs\x18\x01 \x03(\v2\x16.hedgerow.v1.RunStatusR\x04runs\"D\n" +
 	"\x12RunScheduleRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"?\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n" +
+	"\x02id\x18\x02 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n" +
+	"\x03_id\"?\n" +
 	"\x13RunScheduleResponse\x12(\n" +
-	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"V\n" +
+	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"r\n" +
 	"\x10RepeatRunRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
-	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"=\n" +
+	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x13\n" +
+	"\x02id\x18\x03 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n" +
+	"\x03_id\"=\n" +
 	"\x11RepeatRunResponse\x12(\n" +
 	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"\x18\n" +
 	"\x16SharedSchedulesRequest\"T\n" +
@@ -18803,6 +18863,8 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[89].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[91].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[98].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[101].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[109].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[111].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{}
@@ -18821,6 +18883,8 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[139].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[143].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[165].OneofWrappers = []any{}

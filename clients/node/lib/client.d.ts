@@ -5415,6 +5415,12 @@ type Claimant = Message<"hedgerow.v1.Claimant"> & {
      * @generated from field: bool revoked = 6;
      */
     revoked: boolean;
+    /**
+     * Tells this permit from the owner's next one. Absent for a lock and a waiter, and if the leader runs 0.11.0.
+     *
+     * @generated from field: optional string permit_id = 7;
+     */
+    permitId?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.Claimant.
@@ -5479,6 +5485,13 @@ type RevokePermitRequest = Message<"hedgerow.v1.RevokePermitRequest"> & {
      * @generated from field: string owner = 2;
      */
     owner: string;
+    /**
+     * The `permit_id` that Claims showed. If the owner has another permit now, the call fails with `conflict`. Unset:
+     * revokes the owner's current permit.
+     *
+     * @generated from field: optional string permit_id = 3;
+     */
+    permitId?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RevokePermitRequest.
@@ -6382,6 +6395,13 @@ type ChangeAlarmRequest = Message<"hedgerow.v1.ChangeAlarmRequest"> & {
         case: undefined;
         value?: undefined;
     };
+    /**
+     * Your id for the change, 1 to 128 bytes. For 24 hours, a repeated call with the same id gets the first call's
+     * response, and changes nothing. Nodes before 0.12.0 do not know this field.
+     *
+     * @generated from field: optional string id = 6;
+     */
+    id?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ChangeAlarmRequest.
@@ -6678,6 +6698,13 @@ type RunScheduleRequest = Message<"hedgerow.v1.RunScheduleRequest"> & {
      * @generated from field: string name = 1;
      */
     name: string;
+    /**
+     * Your id for the request, 1 to 128 bytes. A repeated call with the same id gets the first call's run, and starts no
+     * other. A schedule keeps the ids of its last 10 requests. Nodes before 0.12.0 do not know this field.
+     *
+     * @generated from field: optional string id = 2;
+     */
+    id?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RunScheduleRequest.
@@ -6716,6 +6743,12 @@ type RepeatRunRequest = Message<"hedgerow.v1.RepeatRunRequest"> & {
      * @generated from field: google.protobuf.Timestamp time = 2;
      */
     time?: Timestamp | undefined;
+    /**
+     * As in RunScheduleRequest.
+     *
+     * @generated from field: optional string id = 3;
+     */
+    id?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RepeatRunRequest.
@@ -10393,7 +10426,8 @@ declare const HedgerowService: GenService<{
      * - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
      * - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
      *   schedule.
-     * - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+     * - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+     *   ScheduleRuns.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RunSchedule
      */

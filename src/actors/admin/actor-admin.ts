@@ -28,6 +28,7 @@ import {
   retryAllAlarms,
   wallMsOf,
 } from "./alarm-edits.ts";
+import { editAlarmOnce } from "./edit-alarm-once.ts";
 import type { ActorCall, OwnedActors } from "./owned-actors.ts";
 import { OwnerlessWriter } from "./ownerless-writer.ts";
 import { maybeChangedError, mayHaveWritten, partlyErasedError } from "./unknown-outcomes.ts";
@@ -143,7 +144,7 @@ export class ActorAdmin {
           changeOwnedAlarm,
           { request },
           async (writer) => ({
-            response: await actor.rows.edit(writer, (rows) =>
+            response: await editAlarmOnce(actor.rows, writer, request, (rows) =>
               editOneAlarm(request, rows, false, this.#now()),
             ),
           }),

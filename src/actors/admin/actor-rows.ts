@@ -66,6 +66,12 @@ export class ActorRows {
     return Promise.all(this.#rowKeys.map(read));
   }
 
+  /** The recorded result of a call with an id; null if there is none. */
+  async readCall(row: string): Promise<string | null> {
+    const [entry] = await this.options.log.reader.get(row, this.operation.limits());
+    return entry?.value ?? null;
+  }
+
   /** Stores the edit that `decide` gives for the newest rows. Throws `conflict` if other writers keep replacing them. */
   async edit<Result>(
     writer: ActorWriter,

@@ -1,6 +1,7 @@
 // Decides what an operator's call does to a key's alarms. Nothing here waits or writes.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
+import { checkEntryId } from "../../api/checks/keys.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import type {
   ChangeAlarmRequest,
@@ -76,7 +77,8 @@ export function retryAllAlarms(rows: KeyRows, now: number): Edit<number> {
 }
 
 /** Throws `invalid_argument` unless the request has one change with a valid value. */
-export function checkAlarmChange({ change }: ChangeAlarmRequest, now: number): void {
+export function checkAlarmChange({ change, id }: ChangeAlarmRequest, now: number): void {
+  if (id !== undefined) checkEntryId(id);
   if (!change.value) throw usageError("changeAlarm: no change: give retry, set or cancel");
   if (change.case === "set" && !(timestampMs(change.value) - now <= MAX_ALARM_DELAY_MS))
     throw usageError("changeAlarm: the time is invalid: give one at most 50 years ahead");

@@ -18,6 +18,7 @@ import {
   retryAllAlarms,
   wallMsOf,
 } from "./alarm-edits.ts";
+import { editAlarmOnce } from "./edit-alarm-once.ts";
 
 /** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
 const CALLER_MARGIN_MS = 1_000;
@@ -76,7 +77,9 @@ export class OwnedActors {
     try {
       return await this.#inTurn(call, (writer) => {
         if (request.change.case === "set") this.#checkDeclared(call, request.name);
-        return call.rows.edit(writer, (rows) => editOneAlarm(request, rows, fired, this.#now()));
+        return editAlarmOnce(call.rows, writer, request, (rows) =>
+          editOneAlarm(request, rows, fired, this.#now()),
+        );
       });
     } catch (error) {
       // The caller retries after these three codes. A retry would not know that the alarm has fired, and would set it

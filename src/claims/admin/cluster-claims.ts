@@ -17,6 +17,7 @@ import { type Address, type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { SemaphoreServer } from "../permits/leader/semaphore-server.ts";
+import { permitIdOf } from "../permits/lease-grants.ts";
 import type { PermitHolder } from "../permits/leader/state.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
 import { isUsersRow } from "../../store/reserved-names.ts";
@@ -62,8 +63,8 @@ export class ClusterClaims {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     serve(listClaims, async ({ name }, call) => ({ claims: await this.#serveList(name, call) })),
-    serve(forwardRevokePermit, async ({ semaphore, owner }) => ({
-      revoked: await this.#serveRevoke(semaphore, owner),
+    serve(forwardRevokePermit, async ({ semaphore, owner, permitId }) => ({
+      revoked: await this.#serveRevoke(semaphore, owner, permitId),
     })),
   ];
   /** The last read of the locks, and the time until which it is cached. */
@@ -92,10 +93,15 @@ export class ClusterClaims {
     return { holder: lockClaimant(holder), freeIn: durationFromMs(freeInMs) };
   }
 
-  async revokePermit(semaphore: string, owner: string, call: CallOptions): Promise<Revoked> {
+  async revokePermit(
+    semaphore: string,
+    owner: string,
+    call: CallOptions,
+    permitId?: string,
+  ): Promise<Revoked> {
     const { runtime, shutdown } = this.options;
     using operation = new Operation(runtime.clock, "revoke", call, DEFAULT_TIMEOUT_MS, shutdown);
-    const request = () => ({ semaphore, owner });
+    const request = () => ({ semaphore, owner, permitId });
     // A repeated request could hit the owner's next permit.
     const asked = askLeader(this.options, operation, forwardRevokePermit, request, { repeats: 0 });
     const { reply } = await asked;
@@ -103,8 +109,8 @@ export class ClusterClaims {
     return { holder, freeIn };
   }
 
-  async #serveRevoke(semaphore: string, owner: string): Promise<Revoked> {
-    const holder = await this.options.semaphoreServer.revoke(semaphore, owner);
+  async #serveRevoke(semaphore: string, owner: string, permitId?: string): Promise<Revoked> {
+    const holder = await this.options.semaphoreServer.revoke(semaphore, owner, permitId);
     const leftMs = (holder.expiresAt ?? 0) - this.options.runtime.clock.now();
     const freeIn = durationFromMs(Math.max(0, Math.ceil(leftMs)));
     return { holder: this.#permitClaimant(holder), freeIn };
@@ -208,7 +214,8 @@ export class ClusterClaims {
     const { clock } = this.options.runtime;
     const wallMs = since === null ? null : clock.wallMicros() / 1e3 - (clock.now() - since);
     const time = wallMs === null ? undefined : timestampFromMs(Math.floor(wallMs));
-    return { owner: permit.owner, node: permit.holder, since: time, revoked: isRevoked };
+    const { owner, holder: node } = permit;
+    return { owner, node, since: time, revoked: isRevoked, permitId: permitIdOf(permit) };
   }
 
   #since(since: number) {

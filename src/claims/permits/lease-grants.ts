@@ -21,3 +21,8 @@ function withoutSuffix(grant: string): string {
 export function holdKey(semaphore: string, { owner, grant }: PermitRef): string {
   return JSON.stringify([semaphore, owner, withoutSuffix(grant)]);
 }
+
+/** A permit's id for operators. It is a hash, since a reader of the grant itself could release the permit. */
+export function permitIdOf({ grant }: PermitRef): string {
+  return Bun.CryptoHasher.hash("sha256", withoutSuffix(grant), "hex").slice(0, 16);
+}

@@ -34,26 +34,27 @@ export function operatorRoutes(
       const { timeoutMs, signal } = call;
       return parts.claims.revokeLock(name, { token: token || undefined, timeoutMs, signal });
     }),
-    serve(method.revokePermit, ({ name, owner }, call) => {
+    serve(method.revokePermit, ({ name, owner, permitId }, call) => {
       log("to revoke a permit", call, { semaphore: shortened(name), owner: shortened(owner) });
-      return parts.claims.revokePermit(name, owner, call);
+      return parts.claims.revokePermit(name, owner, call, permitId);
     }),
     serve(method.stepDown, ({ to, token }, call) => {
       log("the leader to step down", call, { to: shortened(to) || undefined });
       const { timeoutMs, signal } = call;
       return parts.handover.stepDown({ to, token: token || undefined, timeoutMs, signal });
     }),
-    serve(method.runSchedule, async ({ name }, call) => {
+    serve(method.runSchedule, async ({ name, id }, call) => {
       log("to run a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
       const { timeoutMs, signal } = call;
-      return { run: runToWire(await parts.schedules.admin.runNow(name, { timeoutMs, signal })) };
+      const run = await parts.schedules.admin.runNow(name, { timeoutMs, signal }, id);
+      return { run: runToWire(run) };
     }),
-    serve(ScheduleService.method.repeatRun, async ({ name, time }, call) => {
+    serve(ScheduleService.method.repeatRun, async ({ name, time, id }, call) => {
       const timeMs = repeatedTimeOf(time);
       const due = new Date(timeMs).toISOString();
       log("to repeat a run", call, { schedule: shortened(SCHEDULE_PREFIX + name), due });
       const { timeoutMs, signal } = call;
-      const run = await parts.schedules.admin.repeat(name, timeMs, { timeoutMs, signal });
+      const run = await parts.schedules.admin.repeat(name, timeMs, { timeoutMs, signal }, id);
       return { run: runToWire(run) };
     }),
     serve(ScheduleService.method.sharedSchedules, async (_, { timeoutMs, signal }) => ({

@@ -161,12 +161,13 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 :is(#actor-alarms, #actor-calls) h3 { margin: 0; }
 :is(#actor-alarms, #actor-calls) li > .title { flex-wrap: wrap; }
 #history-note:not(:empty) { margin-bottom: 8px; }
-#confirm-details > * + * { margin-top: 10px; }
+#confirm-details fieldset { min-width: 0; margin: 0; padding: 0; border: 0; }
+#confirm-details fieldset > * + * { margin-top: 10px; }
 dialog .alarms { border-bottom: 1px solid var(--line); }
 dialog .choice { display: flex; align-items: center; gap: 8px; color: inherit; }
 .choice input { width: 18px; min-height: 24px; margin: 0; accent-color: var(--accent); }
 dialog .alarm-form .tools { margin: 0 0 6px; }
-#confirm-details > label + input { margin-top: 0; }
+#confirm-details fieldset > label + input { margin-top: 0; }
 
 /* Keys */
 #keys ul { margin-left: 14px; padding-left: 4px; border-left: 1px solid var(--line); }

@@ -214,11 +214,7 @@ testInBrowser(
     const headers = { "grpc-status": "6", "grpc-message": fired };
     await click(page, "Cancel the alarm charge");
     await failWith("ChangeAlarm", (route) => route.fulfill({ headers }), fired);
-    await failWith(
-      "ChangeAlarm",
-      (route) => route.abort(),
-      /may have been changed: .*look at the actor before/,
-    );
+    await failWith("ChangeAlarm", (route) => route.abort(), "This action may have taken effect");
     await confirm(page, `such as a charge. Last error: ${DECLINED}`);
     await click(page, "Erase subs/1");
     await page.getByLabel("To confirm, type the key").fill("subs/1");

@@ -38,6 +38,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/runtime/system.ts": BANNED,
   "src/runtime/web.ts": BANNED,
   "src/http/dashboard/browser/time.ts": ["Date.now", "setTimeout", "AbortSignal.timeout"],
+  "src/http/dashboard/browser/actions.ts": ["crypto.getRandomValues"],
   "src/runtime/process-zone.ts": ["process.env"],
   "src/testing/offline-clock.ts": ["Date.now"],
   "src/testing/start-node.ts": ["process.env"],

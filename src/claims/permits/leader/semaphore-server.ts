@@ -123,10 +123,10 @@ export class SemaphoreServer {
   }
 
   /** Revokes an owner's permit for an operator. */
-  revoke(semaphore: string, owner: string): Promise<PermitHolder> {
+  revoke(semaphore: string, owner: string, permitId?: string): Promise<PermitHolder> {
     checkSemaphoreName(semaphore);
     checkName(owner, "owner");
-    return this.#inTerm((term) => term.revoke(semaphore, owner));
+    return this.#inTerm((term) => term.revoke(semaphore, owner, permitId));
   }
 
   /** The current term. Ends a term with an older token. */

@@ -9,7 +9,7 @@ import type { Permit, SemaphoreStore } from "../../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
 import { GO_PERMIT_EXPIRY_MS, isGoPermit } from "../go-permits.ts";
 import type { PermitClaim } from "../held-permit.ts";
-import { holdKey, LEASE_PREFIX } from "../lease-grants.ts";
+import { holdKey, LEASE_PREFIX, permitIdOf } from "../lease-grants.ts";
 import { sweepDrainedSemaphores } from "./drained-semaphores.ts";
 import { OtherClusters } from "./other-clusters.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
@@ -137,8 +137,8 @@ export class SemaphoreTerm implements AllocatorTerm {
     await allocator.release(permit);
   }
 
-  /** Revokes an owner's permit for an operator. Throws `not_found` and `not_supported`. */
-  async revoke(semaphore: string, owner: string): Promise<PermitHolder> {
+  /** Revokes an owner's permit for an operator. Throws `not_found`, `not_supported`, and `conflict` for another `permitId`. */
+  async revoke(semaphore: string, owner: string, permitId?: string): Promise<PermitHolder> {
     await this.allocator(semaphore).open();
     const allocator = this.#allocators.get(semaphore);
     const holder = allocator?.state.holderOf(owner) ?? null;
@@ -148,6 +148,10 @@ export class SemaphoreTerm implements AllocatorTerm {
       throw new HedgerowError("not_found", message);
     }
     const { permit } = holder;
+    if (permitId !== undefined && permitId !== permitIdOf(permit)) {
+      const problem = `${JSON.stringify(owner)} holds another ${what} now`;
+      throw new HedgerowError("conflict", `${problem}: check again with \`hedgerow locks\``);
+    }
     if (this.#otherClusters.hold(permit)) {
       const message = `this ${what} belongs to the cluster ${permit.cluster}: revoke it there`;
       throw new HedgerowError("not_supported", message);

@@ -1,5 +1,5 @@
-import { type PageAccess, reasonOf } from "./api.ts";
-import { button, byId, type Child, show, showText } from "./dom.ts";
+import { CallError, type PageAccess, UnknownOutcomeError } from "./api.ts";
+import { button, byId, type Child, element, showText } from "./dom.ts";
 import { sleep } from "./time.ts";
 
 const NOTICE_MS = 8_000;
@@ -25,11 +25,23 @@ export interface PageAction {
   readonly dismissal?: string;
   readonly isDestructive?: boolean;
   /** Makes the change. Returns the notice for the user. */
-  perform(): Promise<string>;
+  perform(attempt: Attempt): Promise<string>;
+}
+
+/** One press of the button that confirms. */
+export interface Attempt {
+  /** The id for the action's requests. A repetition has the same one. */
+  readonly id: string;
+  /** Whether an earlier attempt may have taken effect. This one must then send the same requests. */
+  readonly isRepetition: boolean;
 }
 
 let access: PageAccess = "read";
 let notices = 0;
+/** The confirmation that the dialog shows, or has shown last. */
+let current: Confirmation | null = null;
+/** Confirmations that have failed while the dialog showed another. */
+const unseenFailures: Confirmation[] = [];
 
 export function showAccess(given: PageAccess): void {
   access = given;
@@ -47,43 +59,92 @@ export function actionButton(text: string, label: string, actionOf: () => PageAc
   return mayAct() ? button(text, () => confirmAction(actionOf()), { "aria-label": label }) : null;
 }
 
-/** Opens the dialog. If the action fails, the dialog stays open and shows the reason. */
+/** Opens the dialog. If the action fails, the dialog shows the reason, even if the user has left it meanwhile. */
 export function confirmAction(action: PageAction): void {
-  const dialog = byId<HTMLDialogElement>("confirm");
-  const proceed = byId("proceed");
-  showText("confirm-title", action.question);
-  byId("confirm-details").replaceChildren();
-  show("confirm-details", ...action.details);
-  showText("confirm-error", "");
-  showText("proceed", action.verb);
-  showText("cancel", action.dismissal ?? "Cancel");
-  proceed.className = action.isDestructive ? "danger" : "primary";
-  const isBusy = () => dialog.ariaBusy === "true";
-  const setBusy = (busy: boolean) => {
-    for (const id of ["proceed", "cancel"]) byId(id).ariaDisabled = `${busy}`;
-    dialog.ariaBusy = `${busy}`;
-  };
-  dialog.oncancel = (event) => {
-    if (isBusy()) event.preventDefault(); // closing would not stop the call
-  };
-  byId("cancel").onclick = () => {
-    if (!isBusy()) dialog.close();
-  };
-  proceed.onclick = async () => {
-    if (isBusy()) return;
-    setBusy(true);
-    showText("confirm-error", "");
+  new Confirmation(action).open();
+}
+
+/** One action in the dialog. It keeps its own state, since Back closes the dialog and the action goes on. */
+class Confirmation {
+  readonly #dialog = byId<HTMLDialogElement>("confirm");
+  readonly #details: HTMLFieldSetElement;
+  #attempt: Attempt = { id: randomId(), isRepetition: false };
+  #isBusy = false;
+  #problem = "";
+
+  constructor(private readonly action: PageAction) {
+    this.#details = element("fieldset", {}, ...action.details);
+  }
+
+  open(): void {
+    const { question, verb, dismissal = "Cancel", isDestructive } = this.action;
+    const dialog = this.#dialog;
+    current = this;
+    showText("confirm-title", question);
+    byId("confirm-details").replaceChildren(this.#details);
+    showText("proceed", verb);
+    showText("cancel", dismissal);
+    byId("proceed").className = isDestructive ? "danger" : "primary";
+    byId("proceed").onclick = () => this.#proceed();
+    byId("cancel").onclick = () => {
+      if (!this.#isBusy) dialog.close();
+    };
+    dialog.oncancel = (event) => {
+      if (this.#isBusy) event.preventDefault(); // closing would not stop the call
+    };
+    dialog.onclose = () => {
+      if (!dialog.open) unseenFailures.shift()?.open();
+    };
+    this.#showState();
+    dialog.showModal();
+  }
+
+  async #proceed(): Promise<void> {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#problem = "";
+    this.#showState();
     try {
-      const notice = await action.perform();
-      dialog.close();
-      void showNotice(notice);
+      void showNotice(await this.action.perform(this.#attempt));
+      if (current === this) this.#dialog.close();
     } catch (error) {
-      showText("confirm-error", reasonOf(error));
-      if (!dialog.open) dialog.showModal(); // browsers close it at the second Escape
+      this.#fail(error);
+      if (!(error instanceof CallError)) throw error;
+    } finally {
+      this.#isBusy = false;
+      this.#showState();
     }
-    setBusy(false);
-  };
-  dialog.showModal();
+  }
+
+  #fail(error: unknown): void {
+    const reason = error instanceof CallError ? error.message : `The page has failed: ${error}`;
+    if (error instanceof UnknownOutcomeError) {
+      this.#attempt = { ...this.#attempt, isRepetition: true };
+      const fix = `press ${this.action.verb} again in this dialog, which is safe`;
+      this.#problem = `This action may have taken effect: ${fix}. (${reason})`;
+    } else if (this.#attempt.isRepetition) {
+      this.#problem = `The earlier attempt may have taken effect, but this one has failed: ${reason}`;
+    } else {
+      this.#attempt = { id: randomId(), isRepetition: false };
+      this.#problem = reason;
+    }
+    if (!this.#dialog.open) this.open();
+    else if (current !== this) unseenFailures.push(this);
+  }
+
+  #showState(): void {
+    // A repetition must send what the first attempt has sent.
+    this.#details.disabled = this.#attempt.isRepetition;
+    if (current !== this) return;
+    for (const id of ["proceed", "cancel"]) byId(id).ariaDisabled = `${this.#isBusy}`;
+    this.#dialog.ariaBusy = `${this.#isBusy}`;
+    showText("confirm-error", this.#problem);
+  }
+}
+
+/** `crypto.randomUUID` is missing on a page that comes over plain HTTP from another machine. */
+function randomId(): string {
+  return crypto.getRandomValues(new BigUint64Array(2)).join("-");
 }
 
 async function showNotice(text: string): Promise<void> {

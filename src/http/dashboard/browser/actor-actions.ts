@@ -3,7 +3,14 @@ import type { SeenActor } from "./actor.ts";
 import { setAlarm } from "./alarm-actions.ts";
 import { AlarmForm } from "./alarm-form.ts";
 import { alarmList } from "./alarms.ts";
-import { CallError, changeActor, INVALID_ARGUMENT, reasonOf } from "./api.ts";
+import {
+  CallError,
+  change,
+  HANDLER_WAIT_MS,
+  INVALID_ARGUMENT,
+  reasonOf,
+  UnknownOutcomeError,
+} from "./api.ts";
 import { type Child, counted, element, keyText } from "./dom.ts";
 import { duration } from "./time.ts";
 
@@ -41,16 +48,17 @@ export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor
       element("label", { class: "choice" }, choice, "Also set an alarm"),
       form.element,
     ],
-    async perform() {
-      const alarm = choice.checked ? await form.read() : null;
+    async perform(attempt) {
+      const alarm = choice.checked ? await form.read(attempt) : null;
       // After a refused alarm, the next click must not write the state again.
-      if (!isReverted) await revert.perform();
+      if (!isReverted) await revert.perform(attempt);
       isReverted = true;
       const reverted = `Reverted ${keyText(key)}.`;
       if (alarm === null) return reverted;
       try {
-        return `${reverted} ${await setAlarm(key, alarm)}`;
+        return `${reverted} ${await setAlarm(key, alarm, attempt)}`;
       } catch (error) {
+        if (error instanceof UnknownOutcomeError) throw error;
         const problem = `The state is reverted, but setting the alarm has failed: ${reasonOf(error)}`;
         throw new CallError(Number.NaN, problem);
       }
@@ -86,8 +94,14 @@ export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
         typed.focus();
         throw new CallError(INVALID_ARGUMENT, `Nothing is erased: type ${name} to confirm.`);
       }
-      const advice = `${name} may be only partly erased: erase it again.`;
-      const erased = await changeActor("EraseActor", { key }, advice);
+      const erased = await change("EraseActor", { key }, HANDLER_WAIT_MS).catch(
+        (error: unknown) => {
+          if (!(error instanceof UnknownOutcomeError)) throw error;
+          throw new UnknownOutcomeError(
+            `${name} may be only partly erased: erase it again. ${error.message}`,
+          );
+        },
+      );
       const { found, hadState, alarms = 0, ids = 0, queuedCalls } = erased;
       if (!(found || hadState || alarms || ids || queuedCalls)) {
         const problem = `Nothing was erased, since nothing is stored for ${name}`;

@@ -1,7 +1,15 @@
-import type { PageAction } from "./actions.ts";
+import type { Attempt, PageAction } from "./actions.ts";
 import { AlarmForm, type TypedAlarm } from "./alarm-form.ts";
 import { alarmError, alarmList, alarmTitle } from "./alarms.ts";
-import { type AlarmJson, CallError, CONFLICT, changeActor, hasCode, reasonOf } from "./api.ts";
+import {
+  type AlarmJson,
+  CallError,
+  CONFLICT,
+  change,
+  HANDLER_WAIT_MS,
+  hasCode,
+  reasonOf,
+} from "./api.ts";
 import { counted, element, keyText } from "./dom.ts";
 import { fullTime } from "./time.ts";
 
@@ -16,8 +24,8 @@ export function retryAlarmAction(alarm: AlarmJson): PageAction {
     question: `Retry ${title}?`,
     details: [element("p", {}, effect), alarmError(alarm)],
     verb: "Retry",
-    async perform() {
-      const { changed, fired } = await changeAlarm({ key, name, retry: true });
+    async perform({ id }) {
+      const { changed, fired } = await changeAlarm({ id, key, name, retry: true });
       if (changed) return `Retrying ${title}.`;
       return `Nothing to retry: ${title} ${fired ? "has fired meanwhile" : "no longer fails"}.`;
     },
@@ -35,14 +43,19 @@ export function setAlarmAction(
     question: `Set ${moved ? `the time of ${alarmTitle(moved.name)}` : "an alarm"} of ${keyText(key)}?`,
     details: [form.element],
     verb: "Set alarm",
-    perform: async () => await setAlarm(key, await form.read()),
+    perform: async (attempt) => await setAlarm(key, await form.read(attempt), attempt),
   };
 }
 
 /** Resolves to the notice for the user. Throws a `CallError`, also if the alarm has fired meanwhile. */
-export async function setAlarm(key: string, { name, time }: TypedAlarm): Promise<string> {
+export async function setAlarm(
+  key: string,
+  { name, time }: TypedAlarm,
+  { id }: Attempt,
+): Promise<string> {
   const title = `${alarmTitle(name)} of ${keyText(key)}`;
   const { changed, fired, previous } = await changeAlarm({
+    id,
     key,
     name,
     set: new Date(time).toISOString(),
@@ -62,8 +75,8 @@ export function cancelAlarmAction(alarm: AlarmJson): PageAction {
     verb: "Cancel the alarm",
     dismissal: "Keep it",
     isDestructive: true,
-    async perform() {
-      const { changed, fired, previous } = await changeAlarm({ key, name, cancel: true });
+    async perform({ id }) {
+      const { changed, fired, previous } = await changeAlarm({ id, key, name, cancel: true });
       if (!fired) return `Canceled ${title}.${attemptsWarning(previous)}`;
       return `Too late: ${title} has fired meanwhile.${changed ? ` Its next time is canceled.${attemptsWarning(previous)}` : ""}`;
     },
@@ -79,10 +92,8 @@ function attemptsWarning(previous: AlarmJson | undefined): string {
 }
 
 async function changeAlarm(request: object) {
-  const advice =
-    "The alarm may have been changed: close this dialog, and look at the actor before you repeat the change.";
   try {
-    return await changeActor("ChangeAlarm", request, advice);
+    return await change("ChangeAlarm", request, HANDLER_WAIT_MS);
   } catch (error) {
     // The node says that the alarm has fired. With this code, the page would report a changed state instead.
     throw hasCode(error, CONFLICT) ? new CallError(Number.NaN, reasonOf(error)) : error;

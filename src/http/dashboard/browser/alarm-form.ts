@@ -1,3 +1,4 @@
+import type { Attempt } from "./actions.ts";
 import { alarmTitle } from "./alarms.ts";
 import { type AlarmJson, CallError, call, INVALID_ARGUMENT, reasonOf } from "./api.ts";
 import { button, element } from "./dom.ts";
@@ -60,8 +61,9 @@ export class AlarmForm {
   }
 
   /** Throws a `CallError` for an incomplete or past time, and for a name that the actor's owner does not declare. */
-  async read(): Promise<TypedAlarm> {
+  async read({ isRepetition }: Attempt): Promise<TypedAlarm> {
     const { name, time } = this.#typed();
+    if (isRepetition) return { name, time }; // the time may have passed since
     if (Number.isNaN(time)) refuse(this.#time, "The alarm has no time: choose a date and a time.");
     if (isPast(time)) refuse(this.#time, PAST_TIME);
     const declared = await this.#readDeclared();

@@ -4,6 +4,7 @@ import {
   type AlarmJson,
   call,
   CallError,
+  change,
   HANDLER_WAIT_MS,
   type PrefixAlarmsJson,
   reasonOf,
@@ -256,7 +257,7 @@ function retryAction(prefix: string): PageAction {
       let after = "";
       const skipped = [];
       do {
-        const page = await call("RetryAlarms", { prefix, after }, HANDLER_WAIT_MS);
+        const page = await change("RetryAlarms", { prefix, after }, HANDLER_WAIT_MS);
         if (page.skipped !== undefined) skipped.push(page.skipped);
         retried += page.retried ?? 0;
         after = page.next ?? "";

@@ -9,11 +9,17 @@ import { timeLimit } from "./time.ts";
 
 /** gRPC status codes that the page handles. */
 const CANCELED = 1;
+const UNKNOWN = 2;
 export const INVALID_ARGUMENT = 3;
 const TIMEOUT = 4;
 export const CONFLICT = 6;
 export const NOT_SUPPORTED = 12;
+const INTERNAL = 13;
+const UNAVAILABLE = 14;
 const UNAUTHENTICATED = 16;
+
+/** The start of an error's detail with a code after which a call has had no effect: the field's tag, its length, the code. */
+const NOTHING_DONE = /\n.(no_leader|unavailable|not_enough_nodes|store_failed)/s;
 
 /** Each message begins with a flag and its length. */
 const HEADER_BYTES = 5;
@@ -116,6 +122,13 @@ export class CallError extends Error {
   }
 }
 
+/** A change may or may not have taken effect. */
+export class UnknownOutcomeError extends CallError {
+  constructor(message: string) {
+    super(UNKNOWN, message);
+  }
+}
+
 export function hasCode(error: unknown, code: number): boolean {
   return error instanceof CallError && error.code === code;
 }
@@ -143,26 +156,32 @@ export async function call<M extends keyof Methods>(
       headers: { "content-type": "application/grpc-web+json", "grpc-timeout": `${timeoutMs}m` },
       body: frame(request),
     });
-    const { message, code, problem } = readReply(reply);
+    const { message, code, problem, detail } = readReply(reply);
     hasRead ||= code === 0;
     if (code === 0) return message as Methods[M];
-    if (code !== UNAUTHENTICATED) throw new CallError(code, problem);
+    // A gateway sends `UNAVAILABLE` too, and so does a node that stops in the middle of a call.
+    const isVague = (code === INTERNAL || code === UNAVAILABLE) && !NOTHING_DONE.test(detail);
+    if (code !== UNAUTHENTICATED) throw new CallError(isVague ? UNKNOWN : code, problem);
     // Another call may have asked the user meanwhile.
     if (sessionStorage.getItem(TOKEN) === token)
       await askForToken(token === null ? "missing" : "refused");
   }
 }
 
-/** Like `call`, but waits for the actor's running handler. Adds `advice` to the error if the node's response is missing. */
-export async function changeActor<
-  M extends "ChangeAlarm" | "EraseActor" | "RetryQueuedCalls" | "DiscardQueuedCalls",
->(method: M, request: object, advice: string): Promise<Methods[M]> {
+/**
+ * Like `call`, for a method with an effect. Throws an `UnknownOutcomeError` if the effect is open. The request needs an id or a
+ * condition, unless its repetition is harmless: even the browser sends it again if a reused connection breaks.
+ */
+export async function change<M extends keyof Methods>(
+  method: M,
+  request: object,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Methods[M]> {
   try {
-    return await call(method, request, HANDLER_WAIT_MS);
+    return await call(method, request, timeoutMs);
   } catch (error) {
-    const isUnknown =
-      error instanceof CallError && [Number.NaN, CANCELED, TIMEOUT].includes(error.code);
-    throw isUnknown ? new CallError(error.code, `${advice} (${error.message})`) : error;
+    const isUnknown = [CANCELED, UNKNOWN, TIMEOUT].some((code) => hasCode(error, code));
+    throw isUnknown ? new UnknownOutcomeError(reasonOf(error)) : error;
   }
 }
 
@@ -178,16 +197,24 @@ function frame(message: object): Uint8Array<ArrayBuffer> {
 function readReply({ headers, bytes }: HttpReply) {
   const view = new DataView(bytes.buffer);
   let trailers = headers;
-  let message: unknown = {};
-  for (let at = 0; at < bytes.length;) {
+  let body = "{}";
+  for (let at = 0; at + HEADER_BYTES <= bytes.length;) {
     const end = at + HEADER_BYTES + view.getUint32(at + 1);
+    if (end > bytes.length) break;
     const text = new TextDecoder().decode(bytes.subarray(at + HEADER_BYTES, end));
     if (bytes[at] === TRAILERS) trailers = headersOf(text);
-    else message = JSON.parse(text);
+    else body = text;
     at = end;
   }
-  const code = Number(trailers.get("grpc-status") ?? Number.NaN);
-  return { message, code, problem: decodeURIComponent(trailers.get("grpc-message") ?? "") };
+  const status = trailers.get("grpc-status");
+  if (status === null)
+    throw new CallError(UNKNOWN, "The response is incomplete, or not from a node.");
+  return {
+    message: JSON.parse(body) as unknown,
+    code: Number(status),
+    problem: decodeURIComponent(trailers.get("grpc-message") ?? ""),
+    detail: atob(trailers.get("grpc-status-details-bin") ?? ""),
+  };
 }
 
 function headersOf(text: string): Headers {
@@ -223,16 +250,23 @@ async function ask(
   try {
     const response = await fetch(path, { ...init, headers, cache: "no-store", signal });
     const service = Object.values(SERVICES).find((name) => path.includes(`.${name}/`));
+    // A proxy responds with 408 or from 500 if it has lost the node's response.
+    const isRefused = response.status >= 400 && response.status < 500 && response.status !== 408;
+    const code = isRefused ? Number.NaN : UNKNOWN;
     if (service !== undefined && !isGrpcWeb(response.headers)) {
       const fix = `if other calls work, route /hedgerow.v1.${service}/ to a node too`;
-      throw new CallError(Number.NaN, `HTTP status ${response.status}, not from a node: ${fix}`);
+      throw new CallError(code, `HTTP status ${response.status}, not from a node: ${fix}`);
     }
-    if (!response.ok) throw new CallError(Number.NaN, await response.text());
+    if (!response.ok) {
+      const isPage = response.headers.get("content-type")?.includes("html");
+      const text = isPage ? "" : await response.text();
+      throw new CallError(code, text || `HTTP status ${response.status}, not from a node.`);
+    }
     return { headers: response.headers, bytes: new Uint8Array(await response.arrayBuffer()) };
   } catch (error) {
     throw error instanceof CallError
       ? error
-      : new CallError(Number.NaN, "This node does not respond.");
+      : new CallError(UNKNOWN, "This node does not respond.");
   }
 }
 

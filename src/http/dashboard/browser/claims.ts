@@ -1,5 +1,5 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { call, type Claimant, type ClaimStatus, reasonOf } from "./api.ts";
+import { call, change, type Claimant, type ClaimStatus, reasonOf } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { nodeName } from "./cluster.ts";
 import { byId, element, keyed, show, showText } from "./dom.ts";
@@ -92,7 +92,7 @@ function lockItem(lock: ClaimStatus): HTMLLIElement {
   const left = leaseLeft === undefined ? "" : ` · ${duration(Number.parseFloat(leaseLeft))} left`;
   return claimItem(lock, token === "" ? "free" : `token ${token}${left}`, (holder) =>
     actionButton("Revoke", `Revoke lock ${name}`, () =>
-      revokeAction(`the lock ${name}`, holder, () => call("RevokeLock", { name, token })),
+      revokeAction(`the lock ${name}`, holder, () => change("RevokeLock", { name, token })),
     ),
   );
 }
@@ -100,9 +100,11 @@ function lockItem(lock: ClaimStatus): HTMLLIElement {
 function semaphoreItem(semaphore: ClaimStatus): HTMLLIElement {
   const { name, held = 0, limit = 0 } = semaphore;
   return claimItem(semaphore, `${held} of ${limit} taken`, (holder) => {
-    const { owner } = holder;
+    const { owner, permitId } = holder;
     return actionButton("Revoke", `Revoke permit of ${owner} in ${name}`, () =>
-      revokeAction(`a permit of ${name}`, holder, () => call("RevokePermit", { name, owner })),
+      revokeAction(`a permit of ${name}`, holder, () =>
+        change("RevokePermit", { name, owner, permitId }),
+      ),
     );
   });
 }

@@ -1,5 +1,5 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { call, type Member, type Status } from "./api.ts";
+import { change, type Member, type Status } from "./api.ts";
 import { addressLabel, byId, element, row, show, showText, withAddresses } from "./dom.ts";
 import { age, clockTime, now } from "./time.ts";
 
@@ -55,7 +55,7 @@ function stepDownAction({ leader, token, members = [] }: Status): PageAction {
     verb: "Step down",
     async perform() {
       const request = { to: successor.value, token };
-      return `${(await call("StepDown", request, STEP_DOWN_TIMEOUT_MS)).leader} leads now.`;
+      return `${(await change("StepDown", request, STEP_DOWN_TIMEOUT_MS)).leader} leads now.`;
     },
   };
 }

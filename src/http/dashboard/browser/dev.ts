@@ -1,5 +1,5 @@
 import { byId, element } from "./dom.ts";
-import { clockTime, sleep, timeLimit } from "./time.ts";
+import { clockTime, now, sleep, timeLimit } from "./time.ts";
 
 // The buttons that break nodes. Only pages of nodes that `hedgerow dev` started have this script.
 
@@ -56,10 +56,17 @@ async function ask(command: Record<string, string> = {}): Promise<DevCluster | n
 
 async function press(node: DevNode, label: string): Promise<void> {
   const action = label === "Start" ? "restart" : label.toLowerCase();
-  await ask({ node: `${node.number}`, action });
+  if ((await ask({ node: `${node.number}`, action })) === null) {
+    const text = `${label} of node ${node.number} got no response, and may have taken effect: look at its state`;
+    byId("dev-events").prepend(eventItem({ at: now(), text }));
+  }
   if (!ENDS_PAGE.includes(label) || !isOwn(node)) return;
   const other = nodes.find((each) => isReady(each) && !isOwn(each));
   if (other !== undefined) location.assign(urlOf(other));
+}
+
+function eventItem({ at, text }: DevCluster["events"][number]): HTMLLIElement {
+  return element("li", {}, element("time", {}, clockTime(at)), text);
 }
 
 function isOwn({ port }: DevNode): boolean {
@@ -136,9 +143,7 @@ function show({ nodes: found, events }: DevCluster): void {
   const fresh = events.filter(({ at }) => at > shownUntil);
   shownUntil = events[0]?.at ?? 0;
   const list = byId("dev-events");
-  list.prepend(
-    ...fresh.map(({ at, text }) => element("li", {}, element("time", {}, clockTime(at)), text)),
-  );
+  list.prepend(...fresh.map(eventItem));
   while (list.children.length > MAX_EVENTS) list.lastElementChild?.remove();
 }
 

@@ -1,5 +1,5 @@
 import type { PageAction } from "./actions.ts";
-import { CallError, call, type EntryJson, INVALID_ARGUMENT } from "./api.ts";
+import { CallError, call, change, type EntryJson, INVALID_ARGUMENT } from "./api.ts";
 import { element, keyText } from "./dom.ts";
 import { clockTime, duration } from "./time.ts";
 import { differenceBlock, isJson } from "./values.ts";
@@ -19,6 +19,7 @@ export interface SeenKey {
 /** An existing key keeps its time of expiry. `newTtl` is the ttl for a key that is absent or deleted. */
 export function saveAction(seen: SeenKey, value: string, newTtl?: string): PageAction {
   const { key, entry } = seen;
+  let ttl = newTtl;
   return {
     question: `Save ${keyText(key)}?`,
     details: [
@@ -28,13 +29,18 @@ export function saveAction(seen: SeenKey, value: string, newTtl?: string): PageA
       ),
     ],
     verb: "Save",
-    async perform() {
+    async perform({ id, isRepetition }) {
       if (entry?.ephemeral) throw new CallError(INVALID_ARGUMENT, `Not saved. ${EPHEMERAL_NOTE}`);
       const version = versionOf(seen);
-      const ttl = entry === null ? newTtl : await readRemainingTtl(entry);
+      if (entry !== null && !isRepetition) ttl = await readRemainingTtl(entry);
       // Put also works on tables of the first format, but has no ttl.
-      if (ttl === undefined) await call("Put", { key, value, ifVersion: version });
-      else await call("Transact", { conditions: [{ key, version }], puts: [{ key, value, ttl }] });
+      if (ttl === undefined) await change("Put", { id, key, value, ifVersion: version });
+      else
+        await change("Transact", {
+          id,
+          conditions: [{ key, version }],
+          puts: [{ key, value, ttl }],
+        });
       return `Saved ${keyText(key)}.`;
     },
   };
@@ -68,8 +74,8 @@ export function deleteAction(seen: SeenKey): PageAction {
     ],
     verb: "Delete",
     isDestructive: true,
-    async perform() {
-      await call("Delete", { key, ifVersion: versionOf(seen) });
+    async perform({ id }) {
+      await change("Delete", { id, key, ifVersion: versionOf(seen) });
       return `Deleted ${keyText(key)}.`;
     },
   };

@@ -1,4 +1,4 @@
-import { actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
+import { type Attempt, actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
 import { deleteActorAction, eraseActorAction, revertActorAction } from "./actor-actions.ts";
 import { alarmSection, historyNote, readActor, type SeenActor } from "./actor.ts";
 import {
@@ -247,9 +247,9 @@ function versionItems(shown: Versions, hasActions: boolean): HTMLLIElement[] {
 function reloading(action: PageAction): PageAction {
   const key = selected;
   const existed = versions !== null && seenOf(versions).entry !== null;
-  const perform = async () => {
+  const perform = async (attempt: Attempt) => {
     try {
-      const notice = await action.perform();
+      const notice = await action.perform(attempt);
       if (!existed || action.isDestructive) reloadKeyTree();
       return notice;
     } catch (error) {
@@ -283,14 +283,21 @@ function saveDraft(draft: Draft): void {
   const stored = entry?.value ?? "";
   const text = actor ? editedState(draft.text, draft.original) : withLineEnds(draft.text, stored);
   const action = reloading(saveAction(draft.base, text));
-  const perform = async () => {
+  const perform = async (attempt: Attempt) => {
     try {
-      const notice = await action.perform();
+      const notice = await action.perform(attempt);
       endDraft(key);
       return notice;
     } catch (error) {
       if (!hasCode(error, CONFLICT)) throw error;
-      draft.base = seenOf(await readVersions(key));
+      const newest = seenOf(await readVersions(key));
+      // The other writer may be an earlier dialog, whose response was lost.
+      if (newest.entry !== null && (newest.entry.value ?? "") === text) {
+        endDraft(key);
+        return `${keyText(key)} has this value already.`;
+      }
+      if (attempt.isRepetition) throw error;
+      draft.base = newest;
       draft.conflict = conflictNote(entry, draft.base.entry);
       draw();
       return `Not saved: ${key} has changed meanwhile.`;

@@ -1,5 +1,13 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { call, changeActor, hasCode, NOT_SUPPORTED, type QueuedCallJson, reasonOf } from "./api.ts";
+import {
+  call,
+  change,
+  HANDLER_WAIT_MS,
+  hasCode,
+  NOT_SUPPORTED,
+  type QueuedCallJson,
+  reasonOf,
+} from "./api.ts";
 import { type Child, counted, element, keyed, keyText, multiline } from "./dom.ts";
 import { fullTime } from "./time.ts";
 
@@ -7,8 +15,6 @@ import { fullTime } from "./time.ts";
 export const MAX_LISTED = 20;
 const SHOWN_CHARACTERS = 300;
 const TONES: Readonly<Record<string, string>> = { waiting: "good", failed: "bad", stopped: "bad" };
-const UNKNOWN_OUTCOME =
-  "The calls may have been changed: close this dialog, and look at them before you repeat the change.";
 
 /** The first queued calls of one key. */
 export interface SeenCalls {
@@ -103,10 +109,11 @@ function retryAction(queued: QueuedCallJson): PageAction {
     question: `Retry this call of ${keyText(key)}?`,
     details: [element("p", {}, `${effect} Repair the cause first.`), callDetails(queued)],
     verb: "Retry",
-    async perform() {
-      const { retried } = await changeActor("RetryQueuedCalls", { key, id }, UNKNOWN_OUTCOME);
-      return retried
-        ? `Retrying the call of ${keyText(key)}.`
+    async perform({ isRepetition }) {
+      const { retried } = await change("RetryQueuedCalls", { key, id }, HANDLER_WAIT_MS);
+      if (retried) return `Retrying the call of ${keyText(key)}.`;
+      return isRepetition
+        ? "The call no longer awaits a retry, probably because of the earlier attempt."
         : "Nothing was retried: the call no longer awaits a retry.";
     },
   };
@@ -117,6 +124,7 @@ function discardAction(key: string, queued: QueuedCallJson | null): PageAction {
   const effect =
     "A discarded call never runs, although the service has committed its own rows. This cannot be undone.";
   const unseen = "This includes the calls that this page does not show.";
+  let pages: readonly (readonly string[])[] = [];
   return {
     question: `Discard ${queued ? "this call" : "all calls"} of ${keyText(key)}?`,
     details: [
@@ -125,12 +133,31 @@ function discardAction(key: string, queued: QueuedCallJson | null): PageAction {
     ],
     verb: "Discard",
     isDestructive: true,
-    async perform() {
-      const request = queued ? { key, id: queued.id } : { key, all: true };
-      const { discarded } = await changeActor("DiscardQueuedCalls", request, UNKNOWN_OUTCOME);
-      return discarded
-        ? `Discarded ${counted(discarded, "call")} of ${keyText(key)}.`
+    async perform({ isRepetition }) {
+      // With `all`, a repetition would also discard the calls that were queued since the first attempt.
+      if (queued === null && !isRepetition) pages = await readCallIds(key);
+      const requests = queued
+        ? [{ key, id: queued.id }]
+        : pages.map((ids) => ({ prefix: key, chosen: { ids } }));
+      let count = 0;
+      for (const request of requests)
+        count += (await change("DiscardQueuedCalls", request, HANDLER_WAIT_MS)).discarded ?? 0;
+      if (count > 0) return `Discarded ${counted(count, "call")} of ${keyText(key)}.`;
+      return isRepetition
+        ? "Nothing is left to discard, probably because of the earlier attempt."
         : "Nothing was discarded: the call may have taken effect meanwhile.";
     },
   };
+}
+
+/** The ids of all queued calls of a key, in pages. */
+async function readCallIds(key: string): Promise<string[][]> {
+  const pages: string[][] = [];
+  let after = "";
+  do {
+    const { calls = [], next = "" } = await call("ListQueuedCalls", { key, after });
+    if (calls.length > 0) pages.push(calls.map(({ id }) => id));
+    after = next;
+  } while (after !== "");
+  return pages;
 }

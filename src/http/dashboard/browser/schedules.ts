@@ -1,5 +1,5 @@
 import { actionButton, type PageAction } from "./actions.ts";
-import { call, reasonOf, type RunJson, type ScheduleJson } from "./api.ts";
+import { call, change, reasonOf, type RunJson, type ScheduleJson } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, counted, element, facts, keyed, multiline, show, showText } from "./dom.ts";
 import { Poller } from "./poller.ts";
@@ -252,7 +252,7 @@ function pauseAction(name: string): PageAction {
     details: [element("p", {}, effect)],
     verb: "Pause",
     async perform() {
-      replaceSchedule((await call("PauseSchedule", { name })).schedule);
+      replaceSchedule((await change("PauseSchedule", { name })).schedule);
       return `${name} is paused.`;
     },
   };
@@ -264,7 +264,7 @@ function resumeAction(name: string): PageAction {
     details: [element("p", {}, "The job runs again at its next time. Skipped times stay skipped.")],
     verb: "Resume",
     async perform() {
-      replaceSchedule((await call("ResumeSchedule", { name })).schedule);
+      replaceSchedule((await change("ResumeSchedule", { name })).schedule);
       return `${name} is resumed.`;
     },
   };
@@ -282,8 +282,8 @@ function repeatAction(name: string, time: string): PageAction {
     question: `Repeat the run of ${name} for ${clockTime(Date.parse(time))}?`,
     details: [element("p", {}, effect)],
     verb: "Repeat",
-    async perform() {
-      const { run } = await call("RepeatRun", { name, time });
+    async perform({ id }) {
+      const { run } = await change("RepeatRun", { id, name, time });
       runsPoller.refresh();
       return `${name} has begun on ${run?.node}.`;
     },
@@ -296,8 +296,8 @@ function runAction(name: string): PageAction {
     question: `Run ${name} now?`,
     details: [element("p", {}, effect)],
     verb: "Run now",
-    async perform() {
-      const { run } = await call("RunSchedule", { name });
+    async perform({ id }) {
+      const { run } = await change("RunSchedule", { id, name });
       runsPoller.refresh();
       return `${name} has begun on ${run?.node}.`;
     },

@@ -484,7 +484,8 @@ class HedgerowService(Protocol):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+        - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+          ScheduleRuns.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1489,7 +1490,8 @@ class HedgerowServiceClient(ConnectClient, service=HedgerowService):
             - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
             - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
               schedule.
-            - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+            - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+              ScheduleRuns.
             """
             ...
 
@@ -2324,7 +2326,8 @@ class HedgerowServiceSync(Protocol):
         - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
         - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
           schedule.
-        - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+        - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+          ScheduleRuns.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3323,7 +3326,8 @@ class HedgerowServiceClientSync(ConnectClientSync, service=HedgerowServiceSync):
             - `taken`: the job is running, or another request has not started yet. Try again when that run has ended.
             - `no_handler`: no process has started the run within 5 seconds, and none will. Start one that declares the
               schedule.
-            - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+            - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Repeat the call with its `id`, or check with
+              ScheduleRuns.
             """
             ...
 

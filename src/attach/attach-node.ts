@@ -20,6 +20,7 @@ export interface AttachNode {
     readonly lockName: string;
     readonly leaseMs: number;
     readonly protections: boolean;
+    readonly maxCalls?: number | undefined;
     /** Absent: keys have no owners. */
     readonly sharding?: Sharding | undefined;
     readonly limits?: StreamLimits | undefined;

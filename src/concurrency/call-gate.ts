@@ -3,6 +3,8 @@ import type { Clock } from "../runtime/runtime.ts";
 
 /** Maximum bytes of all calls in progress. Calls that report no size count as 0. */
 const MAX_BYTES = 256 * 1024 * 1024;
+/** Calls of at most this average size are small. */
+const SMALL_CALL_BYTES = 1024;
 
 /** Marks the options of a call that has passed a gate. No later limit of this node rejects the call. */
 export const IS_ADMITTED = Symbol("isAdmitted");
@@ -25,7 +27,11 @@ export class CallGate {
   #bytes = 0;
   #idle: (() => void) | null = null;
 
-  constructor(private readonly maxCalls = Infinity) {}
+  /** `maxLargeBytes` returns a lower limit of bytes, which small calls may exceed. */
+  constructor(
+    private readonly maxCalls = Infinity,
+    private readonly maxLargeBytes = (): number => Infinity,
+  ) {}
 
   get count(): number {
     return this.#count;
@@ -33,8 +39,9 @@ export class CallGate {
 
   /** Counts a call until the caller calls the returned function. A request without calls always passes. */
   enter(load: Load = ONE_CALL): () => void {
-    const isFull = this.#count >= this.maxCalls || (load.bytes > 0 && this.#bytes >= MAX_BYTES);
-    if (isFull && load.calls > 0) throw this.#overloadedError();
+    const isFull =
+      this.#count >= this.maxCalls || (load.bytes > 0 && this.#bytes >= this.#maxBytesFor(load));
+    if (isFull && load.calls > 0) throw this.#overloadedError(load);
     this.#count += load.calls;
     this.#bytes += load.bytes;
     return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
@@ -71,12 +78,16 @@ export class CallGate {
     });
   }
 
-  #overloadedError(): HedgerowError {
+  #maxBytesFor({ calls, bytes }: Load): number {
+    return bytes > calls * SMALL_CALL_BYTES ? Math.min(MAX_BYTES, this.maxLargeBytes()) : MAX_BYTES;
+  }
+
+  #overloadedError(load: Load): HedgerowError {
     const problem = `${this.#count} calls are in progress here already`;
     const message =
       this.#count >= this.maxCalls
         ? `${problem}: try again later, or raise maxCalls (--max-calls)`
-        : `${problem}, with the maximum of ${MAX_BYTES / 2 ** 20} MiB: try again later`;
+        : `${problem}, with the maximum of ${Math.round(this.#maxBytesFor(load) / 2 ** 20)} MiB: try again later`;
     return new HedgerowError("overloaded", message);
   }
 

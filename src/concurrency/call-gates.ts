@@ -11,10 +11,10 @@ export interface CallGates {
   readonly spill: CallGate;
 }
 
-/** Each gate admits `maxCalls`. */
-export function callGates(maxCalls: number): CallGates {
+/** Each gate admits `maxCalls`. `maxWriteBytes` may lower the limit of large writes. */
+export function callGates(maxCalls: number, maxWriteBytes?: () => number): CallGates {
   return {
-    keys: new CallGate(maxCalls),
+    keys: new CallGate(maxCalls, maxWriteBytes),
     messages: new CallGate(maxCalls),
     nestedMessages: new CallGate(maxCalls),
     spill: new CallGate(maxCalls),

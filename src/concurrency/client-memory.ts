@@ -29,6 +29,8 @@ const SMALL_FEEDS_SHARE = 0.7;
 
 /** The share of the calls to actors, which may wait for a service that is down. */
 const ACTOR_CALLS_SHARE = 0.6;
+/** The share of the values that other nodes write through this one. */
+const PEER_WRITES_SHARE = 0.2;
 
 /** The shares of bulk work, which thus leaves memory for all other work. */
 const BULK_SHARES = {
@@ -143,6 +145,11 @@ export class ClientMemory {
   /** Maximum bytes of the calls to the actors of all state prefixes. */
   get actorCallBytes(): number {
     return this.limit * ACTOR_CALLS_SHARE;
+  }
+
+  /** Maximum bytes of the large writes that other nodes have sent to this leader, such as the commits of their actors. */
+  get peerWriteBytes(): number {
+    return this.limit * PEER_WRITES_SHARE;
   }
 
   /** Bytes of responses that one stream may queue now. */

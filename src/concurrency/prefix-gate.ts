@@ -1,25 +1,11 @@
 import { HedgerowError } from "../errors.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { ServiceShares, type Share, type ShareName } from "./service-shares.ts";
 
-/** Part of a limit that all shares compete for. The rest is for shares below their minimum. */
-const CONTESTED = 0.9;
-/** A share may hold at most this many times what is still free. One share so gets two thirds of the limit. */
-const HELD_PER_FREE = 3;
-/** Part of a limit that each share may always hold. */
-const MINIMUM = 1 / 200;
 /** Maximum milliseconds for which a refused caller is asked to wait. */
 const MAX_RETRY_DELAY_MS = 5_000;
 
-/** Whether a share that holds `held` of a limit may take more, while all shares together hold `total`. */
-export function isWithinShare(held: number, total: number, limit: number): boolean {
-  return held < MINIMUM * limit || held < HELD_PER_FREE * (CONTESTED * limit - total);
-}
-
-export interface PrefixCall {
-  /** The state prefix of the call's key. */
-  readonly prefix: string;
-  /** Each depth has a share of its own, so handlers cannot keep out the calls that they await. */
-  readonly depth: number;
+export interface PrefixCall extends ShareName {
   readonly bytes: number;
   readonly timeoutMs: number;
 }
@@ -52,50 +38,48 @@ export class PrefixAdmission implements Disposable {
   }
 }
 
-interface Share {
-  /** The calls in progress, oldest first. */
-  readonly calls: Set<PrefixAdmission>;
-  bytes: number;
-}
-
 /**
- * Divides a limit of calls and one of bytes among the state prefixes, as a switch divides its buffer among its ports.
- * The calls of a service that is down or hangs stay until their timeouts, and would otherwise keep out all others.
+ * Divides a limit of calls and one of bytes among the services and their state prefixes. The calls of a service that is
+ * down or hangs stay until their timeouts, and would otherwise keep out all others.
  */
 export class PrefixGate {
-  readonly #shares = new Map<string, Share>();
-  #calls = 0;
-  #bytes = 0;
+  readonly #calls: ServiceShares;
+  readonly #bytes: ServiceShares;
+  /** The calls in progress of each share of `#calls`, oldest first. */
+  readonly #admissions = new Map<Share, Set<PrefixAdmission>>();
 
   constructor(
     private readonly clock: Clock,
-    private readonly maxCalls = Infinity,
-    private readonly maxBytes = (): number => Infinity,
+    maxCalls = (): number => Infinity,
+    maxBytes = (): number => Infinity,
     /** The fix in the error for too many bytes. */
     private readonly bytesFix = "raise the container's memory limit",
-  ) {}
+  ) {
+    this.#calls = new ServiceShares(maxCalls);
+    this.#bytes = new ServiceShares(maxBytes);
+  }
+
+  get heldBytes(): number {
+    return this.#bytes.held;
+  }
 
   /** Throws `overloaded`. */
   enter(call: PrefixCall): PrefixAdmission {
-    const { prefix, depth, bytes } = call;
-    const name = `${depth} ${prefix}`;
-    const share = this.#shares.get(name) ?? { calls: new Set(), bytes: 0 };
-    if (!isWithinShare(share.calls.size, this.#calls, this.maxCalls))
-      throw this.#overloadedError(call, share, "raise maxCalls (--max-calls)");
-    if (!isWithinShare(share.bytes, this.#bytes, this.maxBytes()))
-      throw this.#overloadedError(call, share, this.bytesFix);
+    const calls = this.#calls.get(call);
+    const bytes = this.#bytes.get(call);
+    const admissions = this.#admissions.getOrInsertComputed(calls, () => new Set());
+    if (!calls.mayTake(1))
+      throw this.#overloadedError(call, admissions, "raise maxCalls (--max-calls)");
+    if (!bytes.mayTake(call.bytes)) throw this.#overloadedError(call, admissions, this.bytesFix);
     const admission = new PrefixAdmission(this.clock.now(), (change, hasEnded) => {
-      share.bytes += change;
-      this.#bytes += change;
+      bytes.add(change);
       if (!hasEnded) return;
-      this.#calls--;
-      share.calls.delete(admission);
-      if (share.calls.size === 0) this.#shares.delete(name);
+      calls.add(-1);
+      admissions.delete(admission);
     });
-    this.#shares.set(name, share);
-    share.calls.add(admission);
-    this.#calls++;
-    admission.resize(bytes);
+    admissions.add(admission);
+    calls.add(1);
+    admission.resize(call.bytes);
     return admission;
   }
 
@@ -105,13 +89,17 @@ export class PrefixGate {
    */
   #overloadedError(
     { prefix, timeoutMs }: PrefixCall,
-    share: Share,
+    admissions: ReadonlySet<PrefixAdmission>,
     lastFix: string,
   ): HedgerowError {
     const now = this.clock.now();
-    const ageMs = now - (share.calls.values().next().value?.since ?? now);
+    const ageMs = now - (admissions.values().next().value?.since ?? -Infinity);
     const retryDelayMs = Math.ceil(Math.min(ageMs, timeoutMs / 2, MAX_RETRY_DELAY_MS));
-    const problem = `${share.calls.size} calls for ${JSON.stringify(prefix)} are in progress here already`;
+    const name = JSON.stringify(prefix);
+    const problem =
+      admissions.size > 0
+        ? `${admissions.size} calls for ${name} are in progress here already`
+        : `the calls for other prefixes of the service of ${name} take its share of this node`;
     const fix = `try again later, see whether its service is down or hangs, or ${lastFix}`;
     return new HedgerowError("overloaded", `${problem}: ${fix}`, { retryDelayMs });
   }

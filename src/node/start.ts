@@ -241,7 +241,12 @@ async function startParts(
   const serving = {
     ...shared,
     logger,
-    routes: limitedRoutes(tracedRoutes(core.routes, tracer), inFlight, checked.maxCalls),
+    routes: limitedRoutes(
+      tracedRoutes(core.routes, tracer),
+      inFlight,
+      checked.maxCalls,
+      core.clientMemory,
+    ),
     streamRoutes: tracedStreamRoutes(
       [...core.streamRoutes, ...(nodeRoute?.streamRoutes ?? [])],
       tracer,

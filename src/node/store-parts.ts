@@ -1,5 +1,6 @@
 import type { AttachServer } from "../attach/attach-server.ts";
 import { ClusterClaims } from "../claims/admin/cluster-claims.ts";
+import type { ClientMemory } from "../concurrency/client-memory.ts";
 import type { HedgerowError } from "../errors.ts";
 import { Log } from "../keys/log.ts";
 import { Election } from "../leader/election.ts";
@@ -41,6 +42,7 @@ export interface StoreParts {
 /** The rest of the node. It is created later, so only callbacks may read it. */
 interface SurroundingNode {
   readonly attachServer: AttachServer | null;
+  readonly clientMemory: ClientMemory;
   readonly keySteps: KeySteps | null;
   readonly tasks: NodeTasks;
   readonly topics: Topics;
@@ -162,6 +164,7 @@ export function createStoreParts(options: StorePartsOptions): StoreParts {
           shards: config.sharding.shards,
           placement: config.sharding.placement,
           maxCalls: config.maxCalls,
+          budgetBytes: () => node.clientMemory.limit,
           onKey,
           stepHandlerOf: (key) => node.keySteps?.handlerOf(key),
           statePrefixes: () => log.statePrefixes.all(),

@@ -128,6 +128,11 @@ export function alarmDepthOf({ callers }: CalledMessage): number {
   return callers.reduce((depth, { id }) => depth + (id.startsWith(ALARM_ID) ? 1 : 0), 0);
 }
 
+/** Number of the handlers that wait for a delivery. The last of its `callers` is the delivery's own handler. */
+export function depthIn(callers: string): number {
+  return Math.min(MAX_CALLERS, callers.split("&").length - 1);
+}
+
 /** Like `alarmDepthOf`, for the text of `Delivery.callers`. */
 export function alarmDepthIn(callers: string): number {
   return callers.split("&").filter((caller) => caller.startsWith(ALARM_ID)).length;

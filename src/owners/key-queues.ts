@@ -4,7 +4,7 @@ import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
+import { ALARM_ID, alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 import {
   behindStoreError,
@@ -13,6 +13,7 @@ import {
   explainDelay,
   notDoneError,
   notStartedError,
+  shortOfMemoryError,
   slotError,
   stuckHandlerError,
 } from "./turn-errors.ts";
@@ -24,8 +25,8 @@ const MAX_BEHIND_ALARMS = 256;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 const MAX_WAIT_SHARE = 0.9;
 
-/** The work of a turn. Only the steps of a key with a state wait for the database, and only alarms and queued calls for a slot. */
-export type TurnStage = "handler" | "read" | "commit" | "slot";
+/** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
+export type TurnStage = "handler" | "read" | "commit" | "slot" | "memory";
 
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
 export interface KeyTurn extends HandlerGuard {
@@ -34,6 +35,8 @@ export interface KeyTurn extends HandlerGuard {
   readonly setLostWorkerCheck: (isLost: () => Promise<boolean>) => void;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
+  /** The most handlers that led to one of these messages. */
+  readonly waitingDepth: () => number;
   /** The most alarm handlers that led to one of these messages. */
   readonly waitingAlarmDepth: () => number;
   /** Returns the message's timeout with its cause. `timeoutMs` was left when the turn began. */
@@ -114,7 +117,9 @@ export class KeyQueues {
     const waiter: Waiter = { message, since, ahead, resolve, fail, deadline, expire };
     if (position === "first") prepend(waiters, waiter);
     else waiters.add(waiter);
-    this.#waiting++;
+    // A key has at most one alarm and one queued call that wait. No share limits those, so they must not fill the limit.
+    const messages = message.id.startsWith(ALARM_ID) ? 0 : 1;
+    this.#waiting += messages;
     this.#deadlines.add(waiter);
     const { callerSignal } = operation;
     const unfollowCaller = callerSignal && onAbort(callerSignal, () => fail(operation.ended));
@@ -125,7 +130,7 @@ export class KeyQueues {
       unfollowCaller?.();
       unfollowMove();
       this.#deadlines.delete(waiter);
-      this.#waiting--;
+      this.#waiting -= messages;
     }
   }
 
@@ -187,6 +192,10 @@ export class KeyQueues {
       release: () => this.#passTurn(queue),
       enterStage: (stage) => this.#enterStage(queue, stage),
       waitingMessages: () => queue.waiters?.size ?? 0,
+      waitingDepth: () =>
+        queue.waiters
+          ?.values()
+          .reduce((max, each) => Math.max(max, each.message.callers.length), 0) ?? 0,
       waitingAlarmDepth: () =>
         [...(queue.waiters ?? [])].reduce(
           (max, each) => Math.max(max, alarmDepthOf(each.message)),
@@ -219,7 +228,7 @@ export class KeyQueues {
   /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */
   #storeProblem({ message, stage, stageSince }: KeyQueue, timeoutMs: number): string | null {
     const ms = Math.round(this.clock.now() - stageSince);
-    if (stage === "handler" || stage === "slot" || ms < timeoutMs / 2) return null;
+    if ((stage !== "read" && stage !== "commit") || ms < timeoutMs / 2) return null;
     return `a ${stage} of key ${JSON.stringify(message.key)} has waited for the database for ${ms} ms`;
   }
 
@@ -240,6 +249,7 @@ export class KeyQueues {
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
     if (queue.stage === "slot") return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs);
+    if (queue.stage === "memory") return shortOfMemoryError(message.key, timeoutMs);
     const blocked = this.#blockedError(queue, timeoutMs);
     return blocked ?? notStartedError("timeout", this.#explainDelay(queue, waiter));
   }

@@ -68,6 +68,14 @@ export function slotError(key: string, restMs: number): HedgerowError {
   return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));
 }
 
+/** `restMs`: the rest of a message's timeout. The delay keeps its sender from another attempt, which would have too little time. */
+export function shortOfMemoryError(key: string, restMs = 0): HedgerowError {
+  const problem = `the running steps of the service of ${JSON.stringify(key)} take its share of the owner's memory`;
+  const fix =
+    "make its handlers faster or its states smaller, raise the nodes' memory limit, or add nodes";
+  return notStartedError("overloaded", `${problem}: ${fix}`, Math.ceil(restMs));
+}
+
 export function cycleError(cycle: readonly Caller[]): HedgerowError {
   const keys = cycle.map(({ key }) => JSON.stringify(key));
   const problem = `the handlers of keys wait in a cycle, ${[...keys, keys[0]].join(" -> ")}`;

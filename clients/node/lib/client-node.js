@@ -3062,23 +3062,26 @@ function checkLoopStart(isClosed, signal) {
 
 // src/concurrency/call-gate.ts
 var MAX_BYTES = 256 * 1024 * 1024;
+var SMALL_CALL_BYTES = 1024;
 var ONE_CALL = { calls: 1, bytes: 0 };
 
 class CallGate {
   maxCalls;
+  maxLargeBytes;
   #count = 0;
   #bytes = 0;
   #idle = null;
-  constructor(maxCalls = Infinity) {
+  constructor(maxCalls = Infinity, maxLargeBytes = () => Infinity) {
     this.maxCalls = maxCalls;
+    this.maxLargeBytes = maxLargeBytes;
   }
   get count() {
     return this.#count;
   }
   enter(load = ONE_CALL) {
-    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES;
+    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= this.#maxBytesFor(load);
     if (isFull && load.calls > 0)
-      throw this.#overloadedError();
+      throw this.#overloadedError(load);
     this.#count += load.calls;
     this.#bytes += load.bytes;
     return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
@@ -3110,9 +3113,12 @@ class CallGate {
       };
     });
   }
-  #overloadedError() {
+  #maxBytesFor({ calls, bytes }) {
+    return bytes > calls * SMALL_CALL_BYTES ? Math.min(MAX_BYTES, this.maxLargeBytes()) : MAX_BYTES;
+  }
+  #overloadedError(load) {
     const problem = `${this.#count} calls are in progress here already`;
-    const message = this.#count >= this.maxCalls ? `${problem}: try again later, or raise maxCalls (--max-calls)` : `${problem}, with the maximum of ${MAX_BYTES / 2 ** 20} MiB: try again later`;
+    const message = this.#count >= this.maxCalls ? `${problem}: try again later, or raise maxCalls (--max-calls)` : `${problem}, with the maximum of ${Math.round(this.#maxBytesFor(load) / 2 ** 20)} MiB: try again later`;
     return new HedgerowError("overloaded", message);
   }
   #leaveOne = () => this.#leave(ONE_CALL);

@@ -2,7 +2,9 @@ import type { OwnedKey } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { RunQueuedCallRequest } from "../../gen/hedgerow/v1/inbox_pb.ts";
+import { MAX_QUEUED_MESSAGE_BYTES } from "../../limits.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { type ActorMemory, isBackedUp } from "../../owners/actor-memory.ts";
 import type { OwnTurn } from "../../owners/key-messages.ts";
 import { isRecordedRejection } from "../../portable/actors/call-id.ts";
 import type { CallProgress, InboxStore } from "../../store/inbox-ports.ts";
@@ -42,7 +44,13 @@ import {
 } from "./call-rules.ts";
 import { causeOf, PROBE_EVERY_MS, type Refuser, RestingCalls } from "./resting-calls.ts";
 
+/** A call's message is held as it was read, and as bytes for its handler. */
+const MESSAGE_COPIES = 2;
+/** Maximum keys of a prefix in progress, while many of its attempts wait for memory. */
+const BACKED_UP_KEYS = 32;
+
 interface QueuedAttemptsOptions extends AlarmAttemptsOptions {
+  readonly memory: ActorMemory;
   readonly inbox: InboxStore;
   readonly dueAlarms: DueAlarms;
 }
@@ -99,9 +107,11 @@ export class QueuedAttempts {
     return Math.min(slots.capacityOf(prefix), runner.maxThreads?.(prefix) ?? Infinity);
   }
 
-  /** Maximum keys of the prefix in progress now. It grows as their attempts get slots. */
+  /** Maximum keys of the prefix in progress now. It grows as their attempts get slots and memory. */
   windowOf(prefix: string): number {
-    return this.options.slots.windowOf(queuedShareOf(prefix));
+    const { slots, memory } = this.options;
+    const window = slots.windowOf(queuedShareOf(prefix));
+    return isBackedUp(memory.stepsOf(prefix)) ? Math.min(window, BACKED_UP_KEYS) : window;
   }
 
   /** Whether no process takes the prefix's steps, so its calls can only rest. */
@@ -115,19 +125,23 @@ export class QueuedAttempts {
     { key, id, previousId }: CallRequest,
   ): Promise<CallResult> {
     const { runtime, inbox, keys, dueAlarms, outages } = this.options;
+    const { owned, memory } = turn;
+    const waiting = memory.reserve(prefix, MESSAGE_COPIES * MAX_QUEUED_MESSAGE_BYTES);
+    if (waiting !== undefined) await waiting;
     const since = runtime.clock.now();
-    const load = () => keys.cached(turn.owned) ?? keys.load(turn.owned);
+    const load = () => keys.cached(owned, memory) ?? keys.load(owned, memory);
     turn.enterStage("read");
     const loading = load();
     // Check that the key's preceding call is gone. If the database has failed over to a replica that lacks its commit,
     // that call is queued again and must run first. The read is skipped if the cache shows that this node has deleted
     // that call: after such a failover the key gets a new fencing token, which invalidates the cache.
-    const mayWait = previousId !== "" && keys.cached(turn.owned)?.deletedCall !== previousId;
+    const mayWait = previousId !== "" && keys.cached(owned, memory)?.deletedCall !== previousId;
     const reading = Promise.all([inbox.read(id), mayWait ? inbox.read(previousId) : null]);
     // Wait for both even if one fails. Loading may delete alarms, which must not happen after the turn has ended.
     await Promise.allSettled([loading, reading]);
     const [loaded, [read, previous]] = [await loading, await reading];
     if (read?.key !== key || read.stopped || previous !== null) return againIn(0);
+    memory.countOther(MESSAGE_COPIES * read.message.length);
     if (read.dueInMs > 0) return againIn(Math.min(read.dueInMs, WAIT_MS.max));
 
     // A row that rests or has no pause has already got back its counts from before its last attempt.

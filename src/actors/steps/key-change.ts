@@ -7,12 +7,13 @@ import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/values/json-depth.ts";
 import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
+import { OMITTED_VALUE } from "../../store/small-values.ts";
 import type { NamedAlarms, StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
 /** The state for a step. Throws `handler_failed` if a put that bypassed the handler has made it too large. */
 export function stateForStep(key: string, { state: { value } }: StoredKey): string | null {
-  if (value === null || !exceeds(value, MAX_STATE_BYTES)) return value;
+  if (value === null || (value !== OMITTED_VALUE && !exceeds(value, MAX_STATE_BYTES))) return value;
   const problem = `the stored state of ${JSON.stringify(key)} has over ${MAX_STATE_BYTES} bytes`;
   throw new HedgerowError(
     "handler_failed",

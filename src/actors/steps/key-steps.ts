@@ -8,6 +8,7 @@ import { checkText, exceeds } from "../../limits.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import type { TraceCall } from "../../observe/trace-context.ts";
+import { isBackedUp } from "../../owners/actor-memory.ts";
 import type { StepHandler, StepMessage } from "../../owners/key-messages.ts";
 import type { Owners } from "../../owners/owners.ts";
 import type { AbandonedHandlersOptions } from "../../portable/messages/abandoned-handlers.ts";
@@ -96,6 +97,7 @@ export class KeySteps {
       clock,
       log,
       protections,
+      maxCacheBytes: () => owners.messages.memory.limitOf("cache"),
       hasNamedAlarms: (key) => this.hasNamedAlarms(log.statePrefixes.prefixOf(key) ?? ""),
       replaceToken: ({ name, token }) =>
         owners.invalidate({ name, token: parseToken("token", token) }),
@@ -111,7 +113,14 @@ export class KeySteps {
     this.#messages = new MessageSteps({ ...shared, dueAlarms });
     const { inbox } = options;
     this.queuedAttempts =
-      inbox && new QueuedAttempts({ ...shared, inbox, dueAlarms, slots: this.#slots });
+      inbox &&
+      new QueuedAttempts({
+        ...shared,
+        inbox,
+        memory: owners.messages.memory,
+        dueAlarms,
+        slots: this.#slots,
+      });
     this.ownedActors = new OwnedActors({ ...shared, attempts: this.#alarms });
     this.#warner = new RateLimitedWarner(clock, options.logger);
   }
@@ -197,6 +206,7 @@ export class KeySteps {
     const { runtime, log, owners, shutdown } = this.options;
     const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
     if (prefix === null) return { kind: "no_alarm" };
+    if (!cue.force && isBackedUp(owners.messages.memory.stepsOf(prefix))) return { kind: "busy" };
     let pauseMs = 0;
     const turn = await owners.messages.takeTurn(key, "onAlarm", TURN_TIMEOUT_MS);
     try {

@@ -6,6 +6,7 @@ import { checkBytes } from "../../limits.ts";
 import { handlerFailedError } from "../../messaging/handler-runner.ts";
 import type { StepMessage } from "../../owners/key-messages.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
 import { RecordedCall, type Verdict } from "./call-records.ts";
 import type { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
 import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
@@ -55,14 +56,17 @@ export class MessageSteps {
   /** Returns the reply. Throws the error for the sender. The caller has the key's turn. */
   async handle(prefix: string, message: StepMessage): Promise<Uint8Array> {
     const { keys, metrics } = this.options;
-    const { context, sender, arrivedAt, callId, data } = message;
+    const { context, sender, arrivedAt, callId, data, memory } = message;
     let verdict: Verdict | null = null;
     try {
       const call = callId && new RecordedCall(context.key, callId, data);
+      // The message is encoded again for its handler. A call's record may be as large as a state.
+      const waiting = memory.reserve(prefix, data.length + (call ? SMALL_VALUE_BYTES : 0));
+      if (waiting !== undefined) await this.#awaitMemory(message, waiting);
       for (let runs = 0; verdict === null && runs < MAX_RUNS; runs++) {
-        const cached = runs === 0 ? keys.cached(context) : null;
+        const cached = runs === 0 ? keys.cached(context, memory) : null;
         if (cached === null) message.enterStage("read");
-        const stored = cached ?? (await keys.load(context));
+        const stored = cached ?? (await keys.load(context, memory));
         // Read the call's record after the state. An import of exported keys writes the records first, so a step that
         // sees an imported state also sees its records, and does not run a recorded call again.
         if (call !== undefined) verdict = await this.#recordedVerdictOf(message, call);
@@ -78,11 +82,20 @@ export class MessageSteps {
     throw verdict ?? directWriteError(context.key, "conflict");
   }
 
+  /** Takes the wait off the time that the handler is given. */
+  async #awaitMemory({ context }: StepMessage, waiting: Promise<void>): Promise<void> {
+    const { clock } = this.options;
+    const deadline = clock.now() + context.timeoutMs;
+    await waiting;
+    Object.assign(context, { timeoutMs: deadline - clock.now() });
+  }
+
   /** The result of an earlier call with the same id; null if there is none. */
   async #recordedVerdictOf(message: StepMessage, call: RecordedCall): Promise<Verdict | null> {
     const { keys, metrics } = this.options;
     message.enterStage("read");
-    const record = await keys.readCall(message.context, call.row);
+    const record = await keys.readCall(message.context, call.row, message.memory);
+    message.memory.countOther(message.data.length);
     if (record === null) return null;
     const verdict = call.verdictIn(record);
     metrics.repeatedCalls++;
@@ -104,7 +117,6 @@ export class MessageSteps {
     const { clock, keys, runner, versions, dueAlarms, metrics } = this.options;
     const { context, maxReplyBytes, enterStage } = message;
     const bytes = message.data.length + (stored.state.value?.length ?? 0);
-    message.admission?.resize(bytes);
     if (bytes > BULK_STEP_BYTES) await this.#turnstile.pass(bytes);
     checkWanted(message);
     if (dueAlarms.runBefore(message, prefix, stored)) return IGNORED_REPLY;
@@ -125,6 +137,8 @@ export class MessageSteps {
       end = isCurrent ? "rejected" : "discarded";
     } else {
       checkBytes("reply", outcome.reply, maxReplyBytes);
+      const refusal = message.memory.countResult(outcome.reply.length, outcome.state?.length ?? 0);
+      if (refusal !== null) throw refusal;
       const now = clock.wallMicros() / 1e3;
       const own = keyChangeOf(
         context.key,

@@ -1,7 +1,7 @@
 import type { Clock } from "../../runtime/runtime.ts";
 
 /**
- * Bytes of each of the cache's two maps, the young and the old generation: 16,000 small states, or 128 of the
+ * Maximum bytes of each of the cache's two maps, the young and the old generation: 16,000 small states, or 128 of the
  * largest.
  */
 const GENERATION_BYTES = 16 * 1024 * 1024;
@@ -21,10 +21,11 @@ export class StateCache<Value> {
   #youngBytes = 0;
   #youngSince = Number.NEGATIVE_INFINITY;
 
-  /** `charactersOf` returns the length of a value's texts. */
+  /** `charactersOf` returns the length of a value's texts. `maxBytes` may lower the limit of both generations together. */
   constructor(
     private readonly clock: Clock,
     private readonly charactersOf: (value: Value) => number,
+    private readonly maxBytes = (): number => Infinity,
   ) {}
 
   get(key: string): Value | undefined {
@@ -34,7 +35,8 @@ export class StateCache<Value> {
   set(key: string, value: Value): void {
     this.delete(key);
     const now = this.clock.now();
-    if (this.#youngBytes >= GENERATION_BYTES || now - this.#youngSince >= GENERATION_MS) {
+    const isFull = this.#youngBytes >= Math.min(GENERATION_BYTES, this.maxBytes() / 2);
+    if (isFull || now - this.#youngSince >= GENERATION_MS) {
       this.#old = this.#young;
       this.#young = new Map();
       this.#youngBytes = 0;

@@ -6,6 +6,9 @@ import type { OwnedKey } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
 import type { Log } from "../../keys/log.ts";
+import { OMITS_LARGE_VALUE } from "../../keys/read/page.ts";
+import type { TurnMemory } from "../../owners/turn-memory.ts";
+import { OMITTED_VALUE } from "../../store/small-values.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { CallRecord } from "./call-records.ts";
 import { StateCache } from "./state-cache.ts";
@@ -51,6 +54,7 @@ interface Row<Value> {
 
 /** A key's state and alarms. */
 export interface KeyRows {
+  /** In a step's rows, `OMITTED_VALUE` stands for a state above 64 KiB. */
   readonly state: Row<string>;
   readonly alarm: Row<StoredAlarm>;
   /** undefined: not read, since the key's handler declares no named alarms. */
@@ -91,6 +95,7 @@ export interface StoredKeysOptions {
    * fence or conditions, and the cache is always trusted.
    */
   readonly protections: boolean;
+  readonly maxCacheBytes: () => number;
   readonly hasNamedAlarms: (key: string) => boolean;
   /**
    * Ends this node's ownership of the key's shard under this token. The node takes the shard again, with a new token.
@@ -99,35 +104,43 @@ export interface StoredKeysOptions {
   readonly onStateStored: (key: string, state: string) => void;
 }
 
-/** Reads, caches and commits the states and alarms of this node's keys. The caller has the key's turn. */
+/**
+ * Reads, caches and commits the states and alarms of this node's keys. The caller has the key's turn, and has reserved its
+ * memory.
+ */
 export class StoredKeys {
   readonly #cache: StateCache<StoredKey>;
   readonly #commits = new CallGate();
 
   constructor(private readonly options: StoredKeysOptions) {
-    this.#cache = new StateCache(options.clock, charactersOf);
+    this.#cache = new StateCache(options.clock, charactersOf, options.maxCacheBytes);
   }
 
   /**
    * Returns the key's rows as this node has last read or written them under its current fencing token; null if they
    * must be loaded. A direct write may have replaced them since.
    */
-  cached({ key, token }: OwnedKey): StoredKey | null {
+  cached({ key, token }: OwnedKey, memory: TurnMemory): StoredKey | null {
     const { clock, protections, hasNamedAlarms } = this.options;
     const stored = this.#cache.get(key);
     if (stored === undefined || (stored.named === undefined && hasNamedAlarms(key))) return null;
-    if (!protections) return stored;
     const isUsable = stored.token === token && clock.now() - stored.checkedAt < MAX_CACHED_MS;
-    return isUsable ? stored : null;
+    if (protections && !isUsable) return null;
+    memory.countRows(charactersOf(stored));
+    return stored;
   }
 
   forget(key: string): void {
     this.#cache.delete(key);
   }
 
-  /** Reads the key's rows. If the key has alarms but no state, deletes the alarms. Throws the errors of `commit`. */
-  async load(owned: OwnedKey): Promise<StoredKey> {
-    const stored = await this.#read(owned);
+  /**
+   * Reads the key's rows. If the key has alarms but no state, deletes the alarms. Throws the errors of `commit` and of
+   * `TurnMemory.reserve`.
+   */
+  async load(owned: OwnedKey, memory: TurnMemory): Promise<StoredKey> {
+    const stored = await this.#read(owned, memory);
+    memory.countRows(charactersOf(stored));
     if (stored.state.value !== null || !(stored.alarm.value || stored.named?.value)) return stored;
     const withoutAlarms = await this.commit(owned, stored, {
       alarm: stored.alarm.value ? null : undefined,
@@ -141,13 +154,9 @@ export class StoredKeys {
    * Reads `row`, which has the recorded result of a call with an id; null if there is none. The key's turn and the
    * fence keep the row unchanged until the commit.
    */
-  async readCall(owned: OwnedKey, row: string): Promise<string | null> {
-    try {
-      const [entry] = await this.options.log.reader.get(row, { signal: owned.signal });
-      return entry?.value ?? null;
-    } catch (error) {
-      throw readError(owned, error);
-    }
+  async readCall(owned: OwnedKey, row: string, memory: TurnMemory): Promise<string | null> {
+    const [entry] = await this.#readRows(owned, [row], memory);
+    return entry === undefined || entry.deleted ? null : entry.value;
   }
 
   /**
@@ -156,7 +165,7 @@ export class StoredKeys {
    */
   async isCurrentAfter(owned: OwnedKey, stored: StoredKey, time: number): Promise<boolean> {
     if (stored.checkedAt > time || !this.options.protections) return true;
-    const newest = await this.#read(owned);
+    const newest = await this.#read(owned, null);
     const isSame =
       isSameRow(stored.state, newest.state) &&
       isSameRow(stored.alarm, newest.alarm) &&
@@ -240,30 +249,53 @@ export class StoredKeys {
    * Reads the state and the alarms, and caches them. PostgreSQL's adapter joins the reads into one statement. In
    * other stores a direct write may fall between them, but no step can, since the caller has the key's turn.
    */
-  async #read(owned: OwnedKey): Promise<StoredKey> {
-    const { clock, log, hasNamedAlarms } = this.options;
-    const { key, token, signal } = owned;
+  async #read(owned: OwnedKey, memory: TurnMemory | null): Promise<StoredKey> {
+    const { clock, hasNamedAlarms } = this.options;
+    const { key, token } = owned;
     const checkedAt = clock.now();
-    const read = (row: string) => log.reader.get(row, { limit: NEWEST_VERSION, signal });
+    const hasNames = hasNamedAlarms(key);
+    const rows = [key, ALARM_ROWS + key, ...(hasNames ? [NAMED_ALARM_ROWS + key] : [])];
     try {
-      const [[state], [alarm], named] = await Promise.all([
-        read(key),
-        read(ALARM_ROWS + key),
-        hasNamedAlarms(key) ? read(NAMED_ALARM_ROWS + key) : undefined,
-      ]);
+      const [state, alarm, named] = await this.#readRows(owned, rows, memory);
       const stored = {
         state: rowOf(state, String),
         alarm: rowOf(alarm, parseAlarm),
-        named: named && rowOf(named[0], parseNamedAlarms),
+        named: hasNames ? rowOf(named, parseNamedAlarms) : undefined,
         token,
         checkedAt,
       };
-      this.#cache.set(key, stored);
+      if (!isOmitted(alarm) && !isOmitted(named)) this.#cache.set(key, stored);
       return stored;
     } catch (error) {
       this.forget(key);
-      throw readError(owned, error);
+      throw error;
     }
+  }
+
+  /**
+   * Reads the newest versions of rows. A state above 64 KiB stays in the database, since no step takes it. So does another
+   * such row, until the turn has memory for it. With null for `memory` it is omitted too, which suffices to compare versions.
+   */
+  async #readRows(
+    owned: OwnedKey,
+    rows: readonly string[],
+    memory: TurnMemory | null,
+  ): Promise<(LogEntry | undefined)[]> {
+    const { key, signal } = owned;
+    const read = (row: string, omitsLargeValue: boolean) =>
+      this.options.log.reader
+        .get(row, { limit: NEWEST_VERSION, signal, [OMITS_LARGE_VALUE]: omitsLargeValue })
+        .then(
+          ([entry]) => entry,
+          (error: unknown) => Promise.reject(readError(owned, error)),
+        );
+    const entries = await Promise.all(rows.map((row) => read(row, true)));
+    const large = rows.filter((row, i) => row !== key && isOmitted(entries[i]));
+    if (memory === null || large.length === 0) return entries;
+    await memory.reserveLargeRows(large.length);
+    return await Promise.all(
+      rows.map((row, i) => (large.includes(row) ? read(row, false) : entries[i])),
+    );
   }
 
   async #transact(
@@ -339,6 +371,10 @@ function rowOf<Value>(entry: LogEntry | undefined, parse: (text: string) => Valu
   if (entry === undefined) return NO_ROW;
   const { deleted, value, version, timestamp } = entry;
   return { value: deleted === true ? null : parse(value), version, timestamp };
+}
+
+function isOmitted(entry: LogEntry | undefined): boolean {
+  return entry?.value === OMITTED_VALUE;
 }
 
 function rowAfter<Value>(

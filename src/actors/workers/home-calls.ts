@@ -1,6 +1,7 @@
 import type { StepRequest } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";
 import { RunStepEnd, WorkerService } from "../../gen/hedgerow/v1/workers_pb.ts";
+import { depthIn } from "../../owners/callers.ts";
 import type { ShardClaim } from "../../owners/shard-claim.ts";
 import type { KeyShards } from "../../owners/shard-placement.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
@@ -9,6 +10,7 @@ import type { Peers } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { FullHomes } from "./full-homes.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import type { StepLeaseServer } from "./step-leases.ts";
 import type { ReachedNode, WorkerDirectory } from "./worker-directory.ts";
@@ -67,9 +69,12 @@ interface SentStep {
 
 /** An owner's calls to the homes of workers. */
 export class HomeCalls {
+  readonly full: FullHomes;
   readonly #open = new Set<OpenStep>();
 
-  constructor(private readonly options: HomeCallsOptions) {}
+  constructor(private readonly options: HomeCallsOptions) {
+    this.full = new FullHomes(options.clock);
+  }
 
   /**
    * Runs a step at a home. Resolves only when the handler has ended or has had its signal, so the key's turn lasts that
@@ -200,13 +205,17 @@ export class HomeCalls {
     const call = new AbortController();
     const { run } = request;
     const step: SentStep = { home, run, node, call, phase: "running", leaseEndsAt: Infinity };
+    const share = { home, prefix: request.step.prefix, depth: depthIn(request.callers) };
     stepLeases.begin(run, home);
     const unfollowSignal = onAbort(signal, () => void this.cancel(step));
     const unfollowNode = onAbort(node.lost, () => call.abort());
     try {
       const options = { timeoutMs: MAX_TIMEOUT_MS, signal: call.signal };
-      return await peers.unary(home, runStep, request, options);
+      const result = await peers.unary(home, runStep, request, options);
+      this.full.onStepEnded(share);
+      return result;
     } catch (error) {
+      if (HedgerowError.is(error, "overloaded")) this.full.onRefused(share);
       const isRefusal = HedgerowError.is(error, "unavailable", "overloaded", "wrong_cluster");
       if (isRefusal || isUnknownMethod(error)) return null;
       if (HedgerowError.is(error, "too_large")) throw error;

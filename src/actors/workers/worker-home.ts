@@ -2,6 +2,8 @@ import type { Attachment } from "../../attach/attachment.ts";
 import type { HandlerFailures } from "../../attach/handler-failures.ts";
 import type { StateHandler } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { RunStepEnd, WorkerService } from "../../gen/hedgerow/v1/workers_pb.ts";
+import type { ActorMemory } from "../../owners/actor-memory.ts";
+import { depthIn } from "../../owners/callers.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
@@ -14,6 +16,9 @@ import type { WorkerTiming } from "./worker-timing.ts";
 
 const { runStep, cancelStep } = WorkerService.method;
 
+/** Memory of another node's step, without its message and its state. */
+const STEP_BYTES = 4 * 1024;
+
 interface WorkerHomeOptions {
   readonly runtime: Runtime;
   /** The cluster's number of shards. */
@@ -22,6 +27,7 @@ interface WorkerHomeOptions {
   readonly self: string;
   readonly timing: WorkerTiming;
   readonly sessionHeldForMs: () => number;
+  readonly memory: ActorMemory;
   readonly directory: () => Pick<
     WorkerDirectory,
     "reached" | "refresh" | "resumedAt" | "stepLeaseMs"
@@ -136,10 +142,19 @@ export class WorkerHome {
     return owner === self ? sessionHeldForMs() : directory().stepLeaseMs(owner, run);
   }
 
+  /** Throws `overloaded`. All owners may send their steps here, and a state is held as it came and decoded. */
+  #admit({ step: { prefix, state }, data, callers, timeoutMs }: StepCall): Disposable {
+    const { memory } = this.options;
+    const service = memory.serviceOf(prefix);
+    const bytes = STEP_BYTES + data.length + 2 * (state?.length ?? 0);
+    return memory.workers.enter({ service, prefix, depth: depthIn(callers), bytes, timeoutMs });
+  }
+
   async #runRemote(call: StepCall, caller: AbortSignal | undefined): Promise<StepResult> {
     const { owner, run } = call;
     const directory = this.options.directory();
     if (directory.reached(owner) === undefined || caller?.aborted) return SKIPPED;
+    using _ = this.#admit(call);
     const step: RemoteStep = { owner, cancel: new AbortController(), isOrphaned: false };
     const unfollow = caller && onAbort(caller, () => orphan(step));
     this.#remoteSteps.set(run, step);

@@ -1,6 +1,6 @@
 // A token with a scope may serve the prefixes that it may write. The called node checks the token, and only the home
 // knows the attachment. So each call takes its `WorkerScope` to the home.
-import { isWithinShare } from "../../concurrency/prefix-gate.ts";
+import { isWithinShare } from "../../concurrency/service-shares.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { Worker } from "./worker.ts";
 

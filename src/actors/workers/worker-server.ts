@@ -25,6 +25,7 @@ import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
+import { servicesOf } from "./prefix-services.ts";
 import { sidecarWorkError } from "./sidecar-work.ts";
 import { SlowStart } from "./slow-start.ts";
 import { StepLeaseServer } from "./step-leases.ts";
@@ -70,13 +71,23 @@ export class WorkerServer extends AttachServer {
   /** The attachments before their first renewal whose program awaits `attach`, and so can get a refusal. */
   readonly #awaited = new WeakSet<Attachment>();
   readonly #clock: Clock;
+  /** The service of each prefix that has workers; null after a change of the lists. */
+  #services: ReadonlyMap<string, string> | null = null;
 
   /** Throws `not_supported` if keys have no owners. */
   constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
     super(node, runtime, mode, MAX_WORKERS);
     this.#clock = runtime.clock;
     const { peers, owners, election } = node;
-    const { address: self, incarnation, leaseMs, sharding, logger } = node.config;
+    const {
+      address: self,
+      incarnation,
+      leaseMs,
+      sharding,
+      logger,
+      maxCalls = Infinity,
+    } = node.config;
+    const { memory } = owners.messages;
     const timing = workerTiming(leaseMs);
     const sessionHeldForMs = () => owners.shardHolder.sessionHeldForMs;
     const stepLeases = new StepLeaseServer(runtime, timing, sessionHeldForMs);
@@ -85,6 +96,7 @@ export class WorkerServer extends AttachServer {
     const home = new WorkerHome({
       ...shared,
       sessionHeldForMs,
+      memory,
       shards: sharding?.shards ?? 0,
       handlerFailures: this.handlerFailures,
       directory: () => directory,
@@ -104,7 +116,11 @@ export class WorkerServer extends AttachServer {
     const slowStart = new SlowStart(runtime.clock, directory);
     this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits, slowStart });
     const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
-    owners.messages.dividesByPrefix = true;
+    directory.observe(() => {
+      this.#services = null;
+    });
+    memory.serviceOf = (prefix) => this.serviceOf(prefix);
+    memory.maxMessages = maxCalls;
     owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
     this.placement = new WorkerPlacement({
@@ -126,6 +142,12 @@ export class WorkerServer extends AttachServer {
     this.streamRoutes = [
       serveStream(WORKER_STREAM, (opening, _, { signal }) => this.#watchForwarded(opening, signal)),
     ];
+  }
+
+  /** Names the service of a state prefix. The prefixes without workers count as one service. */
+  serviceOf(prefix: string): string {
+    this.#services ??= servicesOf(this.directory.groups);
+    return this.#services.get(prefix) ?? "";
   }
 
   memberJoined(address: string): void {

@@ -7,9 +7,10 @@ import { HedgerowError } from "../../errors.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { currentTraceHeaders } from "../../observe/trace-context.ts";
-import { currentCallersField } from "../../owners/callers.ts";
+import { currentCallersField, currentDepth } from "../../owners/callers.ts";
 import { newerStateError, versionOfState } from "../../portable/actors/state-version.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
+import { type HomeShare, MAX_HOME_WAIT_MS } from "./full-homes.ts";
 import type { HomeCalls } from "./home-calls.ts";
 import { noWorkerError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
@@ -123,6 +124,8 @@ export class WorkerSteps implements StepRunner {
     if (request.namedAlarmTimes === undefined && handlers.namedAlarms(request.prefix) !== undefined)
       throw new HedgerowError("moved", "sendToOwner: another worker has got the key: try again");
 
+    const share = { home, prefix: request.prefix, depth: currentDepth() };
+    if (homes.full.has(share)) await this.#awaitHome(step, share);
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
     const call = this.#callOf(step, worker.id, slotWaitMs);
     const result = await homes.run(home, call, signal, request);
@@ -172,6 +175,21 @@ export class WorkerSteps implements StepRunner {
         waitingAlarms: attempt.waitingAlarmDepth(),
       },
     };
+  }
+
+  /** Waits until the home may have memory for the step. A message keeps half of its time for its handler. */
+  async #awaitHome(step: PendingStep, share: HomeShare): Promise<void> {
+    const { runtime, homes } = this.options;
+    const { request, context, beganAt } = step;
+    const maxMs = Math.min(MAX_HOME_WAIT_MS, request.attempt ? Infinity : context.timeoutMs / 2);
+    const timeoutMs = Math.max(0, beganAt + maxMs - runtime.clock.now());
+    request.attempt?.restartTimeout(timeoutMs);
+    step.tried ??= new Set();
+    await homes.full.wait(
+      share,
+      { timeoutMs, signal: context.signal },
+      Math.ceil(context.timeoutMs),
+    );
   }
 
   /** Waits until a list changes. Throws `no_handler` if the state is newer than all workers. */

@@ -23,7 +23,7 @@ interface KeyRequest {
 }
 
 /**
- * Returns a function that limits a route's calls to actors to their prefix's share of the node's calls and memory. Only
+ * Returns a function that limits a route's calls to actors to their service's and prefix's share of the node's calls and memory. Only
  * nodes with workers need that, since other nodes serve one service.
  */
 export function prefixShares(
@@ -31,16 +31,21 @@ export function prefixShares(
   maxCalls: number,
   parts: Pick<ClientParts, "clientMemory" | "statePrefixes" | "workers">,
 ): (route: PeerRoute) => PeerRoute {
-  const gate = new PrefixGate(clock, maxCalls, () => parts.clientMemory.actorCallBytes);
+  const gate = new PrefixGate(
+    clock,
+    () => maxCalls,
+    () => parts.clientMemory.actorCallBytes,
+  );
   return (route) => {
     if (parts.workers === null || !WAIT_FOR_HANDLERS.has(route.method)) return route;
     const handle: PeerRoute["handle"] = async (request, call) => {
       const { key, data, callers } = request as KeyRequest;
       const prefix = parts.statePrefixes?.prefixOf(key) ?? null;
       if (prefix === null) return await route.handle(request, call);
+      const service = parts.workers?.serviceOf(prefix) ?? "";
       const depth = passedCallers(callers, call.headers) === "" ? 0 : 1;
       const bytes = bytesOfCall(key.length + (data?.length ?? 0));
-      using _ = gate.enter({ prefix, depth, bytes, timeoutMs: call.timeoutMs });
+      using _ = gate.enter({ service, prefix, depth, bytes, timeoutMs: call.timeoutMs });
       return await route.handle(request, call);
     };
     return { ...route, handle };

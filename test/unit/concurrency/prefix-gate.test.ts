@@ -3,6 +3,7 @@ import { type PrefixCall, PrefixGate } from "../../../src/concurrency/prefix-gat
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 const callOf = (prefix: string, more: Partial<PrefixCall> = {}): PrefixCall => ({
+  service: prefix,
   prefix,
   depth: 0,
   bytes: 0,
@@ -20,8 +21,8 @@ function fill(gate: PrefixGate, call: PrefixCall) {
   }
 }
 
-test("each prefix leaves calls to the next, and 24 full ones stay within the limit", () => {
-  const gate = new PrefixGate(new ManualClock(), 10_000);
+test("each service leaves calls to the next, and 24 full ones stay within the limit", () => {
+  const gate = new PrefixGate(new ManualClock(), () => 10_000);
   const counts = Array.from(
     { length: 24 },
     (_, n) => fill(gate, callOf(`${n}/`)).admissions.length,
@@ -31,7 +32,11 @@ test("each prefix leaves calls to the next, and 24 full ones stay within the lim
 });
 
 test("bytes are divided as calls are, and the error names the limit", () => {
-  const gate = new PrefixGate(new ManualClock(), 10_000, () => 1_000);
+  const gate = new PrefixGate(
+    new ManualClock(),
+    () => 10_000,
+    () => 1_000,
+  );
   const [first, second] = ["a/", "b/"].map((prefix) => fill(gate, callOf(prefix, { bytes: 10 })));
   expect([first?.admissions.length, second?.admissions.length]).toEqual([68, 17]);
   expect(first?.error).toMatchObject({
@@ -41,13 +46,13 @@ test("bytes are divided as calls are, and the error names the limit", () => {
 });
 
 test("a full prefix keeps out no call that its handlers make", () => {
-  const gate = new PrefixGate(new ManualClock(), 1);
+  const gate = new PrefixGate(new ManualClock(), () => 1);
   fill(gate, callOf("a/"));
   expect(fill(gate, callOf("a/", { depth: 1 })).admissions).toHaveLength(1);
 });
 
 test("a retained call counts until its second disposal", () => {
-  const gate = new PrefixGate(new ManualClock(), 1);
+  const gate = new PrefixGate(new ManualClock(), () => 1);
   const admission = gate.enter(callOf("a/"));
   admission.retain();
   const fitsAfterDisposal = () => {
@@ -65,7 +70,7 @@ test.each([
   "behind a call of %d ms, one with a timeout of %d ms is asked to wait for %d ms",
   (ageMs, timeoutMs, retryDelayMs) => {
     const clock = new ManualClock();
-    const gate = new PrefixGate(clock, 1);
+    const gate = new PrefixGate(clock, () => 1);
     gate.enter(callOf("a/"));
     clock.pass(ageMs);
     expect(fill(gate, callOf("a/", { timeoutMs })).error).toMatchObject({ retryDelayMs });

@@ -103,18 +103,20 @@ export class AlarmAttempts {
   /**
    * Reads the key's alarm, and runs one attempt if it is due. If the attempt turns out not to count, as when no
    * handler got it, the alarm is restored and `onTakenBack` is called. That may happen after this method has
-   * returned, until the turn ends. Throws `moved`, and the errors of `StoredKeys.commit`.
+   * returned, until the turn ends. Throws `moved`, and the errors of `StoredKeys.load`.
    */
   async ring(turn: OwnTurn, cue: AlarmCue, onTakenBack: () => void): Promise<RingResult> {
     const { keys } = this.options;
-    const cached = cue.force ? null : keys.cached(turn.owned);
+    const waiting = turn.memory.reserve(cue.prefix);
+    if (waiting !== undefined) await waiting;
+    const cached = cue.force ? null : keys.cached(turn.owned, turn.memory);
     const isKnown =
       cached !== null &&
       Math.max(cached.alarm.timestamp, cached.named?.timestamp ?? 0) >= cue.knownTimestamp;
     turn.enterStage("read");
     const begun =
       (isKnown ? await this.#begin(turn, cue, cached) : null) ??
-      (await this.#begin(turn, cue, await keys.load(turn.owned)));
+      (await this.#begin(turn, cue, await keys.load(turn.owned, turn.memory)));
     if (begun === null) throw directWriteError(turn.owned.key);
     if ("kind" in begun) return begun;
     using _ = begun.held;

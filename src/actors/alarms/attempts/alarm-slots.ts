@@ -1,6 +1,6 @@
 // Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
 import type { StepRunner } from "../../../api/step-runner.ts";
-import { isWithinShare } from "../../../concurrency/prefix-gate.ts";
+import { isWithinShare } from "../../../concurrency/service-shares.ts";
 import { SERVICE_BOUNDS } from "../../../messaging/service-bounds.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../../portable/actors/checked-key-state.ts";

@@ -127,6 +127,8 @@ export class AttemptRunner {
       const outcome = await operation.race(work);
       operation.check();
       signal.throwIfAborted();
+      const error = turn.memory.countResult(0, outcome.state?.length ?? 0);
+      if (error !== null) return { end: { kind: "uncounted", error } };
       const change = changeOf(outcome, wallMs());
       versions.checkNewState(prefix, key, outcome);
       return { end: { kind: "returned", change } };

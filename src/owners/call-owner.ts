@@ -3,7 +3,7 @@ import { unavailableForMs } from "../leader/call-leader.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
 import type { ShardHolder } from "./shard-holder.ts";
-import type { Participant } from "./participants.ts";
+import { isSameProcess, type Participant } from "./participants.ts";
 
 interface OwnerCall {
   readonly shardHolder: Pick<ShardHolder, "claim" | "ownerOf" | "changed">;
@@ -28,11 +28,8 @@ export async function callOwner<T>(
   for (let tries = 0; ; tries++) {
     const claim = shardHolder.claim(shard);
     const owner = shardHolder.ownerOf(shard);
-    const hasChanged = () => {
-      const now = shardHolder.ownerOf(shard);
-      const isSame = now?.address === owner?.address && now?.incarnation === owner?.incarnation;
-      return shardHolder.claim(shard) !== claim || !isSame;
-    };
+    const hasChanged = () =>
+      shardHolder.claim(shard) !== claim || !isSameProcess(shardHolder.ownerOf(shard), owner);
     let pauseMs: number;
     try {
       return await attempt(owner);

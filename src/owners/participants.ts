@@ -27,6 +27,11 @@ export interface SeenSession extends Participant {
   readonly heartbeatId: string;
 }
 
+/** Whether both are the same start of a node, or both are null. */
+export function isSameProcess(a: Participant | null, b: Participant | null): boolean {
+  return a?.address === b?.address && a?.incarnation === b?.incarnation;
+}
+
 export function encodeParticipant(participant: Participant): string {
   const { address, endpoint, incarnation, missing, grants, revision, hasWorker } = participant;
   return JSON.stringify({ address, endpoint, incarnation, missing, grants, revision, hasWorker });

@@ -77,6 +77,8 @@ interface ShardHolderOptions extends Omit<
   ) => Promise<readonly ShardToken[]>;
   /** Notifies a node of a changed session. `info`: the data of this node's session; empty: another session has ended. */
   readonly notify: (address: string, info: string, options: CallOptions) => Promise<unknown>;
+  /** Called after each change of the placement. */
+  readonly onPlaced?: () => void;
   readonly onGained?: (claims: readonly ShardClaim[]) => void;
   readonly onLost?: (claims: readonly ShardClaim[]) => void;
 }
@@ -136,6 +138,7 @@ export class ShardHolder {
     this.#reachability = new Reachability(self.address, runtime.clock, timing.leaseMs, reached);
     this.#participants = new Participants(runtime.clock, (participants) => {
       options.placement.update(participants);
+      options.onPlaced?.();
       this.#signalChange();
       this.#checkNow();
     });
@@ -437,10 +440,7 @@ export class ShardHolder {
 
   #workNow(): void {
     this.#isDue = true;
-    this.#working ??= this.#work().finally(() => {
-      this.#working = null;
-      this.#schedule();
-    });
+    if (!this.#stopped) this.#working ??= this.#work();
   }
 
   #schedule(): void {
@@ -466,6 +466,9 @@ export class ShardHolder {
         if (!this.#stopped) logger.warn("cannot move shards", { error: messageOf(error) });
       }
     }
+    // No `await` or `finally` may come between the loop's last check and this line, or a `#workNow` in between is lost.
+    this.#working = null;
+    this.#schedule();
   }
 
   async #endSilentSessions(): Promise<void> {

@@ -127,3 +127,38 @@ test.each([
 ] as const)("control: a shard has two owners if nodes break the rule '%s'", (broken, seeds) => {
   expectFound(seeds, (seed) => chaos(seed, broken).violations, /: \d+ has /);
 });
+
+test("a request for shards is served at once, whenever it meets the end of the node's other work", () => {
+  const { world, nodes } = settledWorld();
+  const { shardHolder } = nodes[0];
+  const shard = Array.from({ length: SHARDS }, (_, each) => each).find(
+    (each) => !shardHolder.isOwn(each),
+  ) as number;
+  const releaseAfter = async (microtasks: number) => {
+    await shardHolder.release([{ shard, token: 1 }]);
+    for (let passed = 0; passed < microtasks; passed++) await null;
+    await shardHolder.release([{ shard, token: 1 }]);
+  };
+  const unserved = Array.from({ length: 30 }, (_, microtasks) => microtasks).filter(
+    (microtasks) => {
+      let isServed = false;
+      void releaseAfter(microtasks).then(() => (isServed = true));
+      world.run(100);
+      return !isServed;
+    },
+  );
+  expect(unserved).toEqual([]);
+});
+
+test("a node that resumes after it has lost its shards has them again within 300 ms", () => {
+  for (let pauseMs = 7_000; pauseMs < 8_700; pauseMs += 200) {
+    const { world, nodes } = settledWorld();
+    const before = world.shares();
+    nodes[1].machine.pause();
+    world.run(pauseMs);
+    nodes[1].machine.resume();
+    world.run(300);
+    expect(world.shares()).toEqual(before);
+    world.expectSettled();
+  }
+});

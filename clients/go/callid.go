@@ -35,7 +35,8 @@ func IDTTL(ttl time.Duration) IDOption {
 // KiB, the call fails with [ErrTooLarge], and nothing is stored.
 //
 // If the called node fails, the client retries the call, but only once: a call that crashes the process that handles it
-// could otherwise crash one pod after another. The client ends that retry before the id can expire.
+// could otherwise crash one pod after another. The client ends that retry before the id can expire. If the node is only
+// silent, the client sends one duplicate after half of the timeout.
 func (c *Client) SendToOwnerOnce(ctx context.Context, key, id string, data []byte, options ...IDOption) ([]byte, error) {
 	request := &pb.SendToOwnerOnceRequest{Key: key, Id: id, Data: data, Callers: callersOf(ctx)}
 	for _, option := range options {

@@ -29,7 +29,8 @@ func mayDuplicate(request any) bool {
 
 // duplicatedAttempt is like attemptCall. With one address it sends the request again on a new connection, beside an attempt
 // that has no response. It ends like the attempt, or earlier with a duplicate's success or a node's decision. So a silent
-// connection costs a call part of its time, and a slow node still has all of it.
+// connection costs a call part of its time, and a slow node still has all of it. A call with an id also gets a duplicate
+// with several addresses, at the next one.
 func duplicatedAttempt[Response any](
 	ctx context.Context, endpoint *endpoint, r *retrier, attempt func(context.Context, *endpoint) (Response, error),
 ) (Response, error) {
@@ -69,14 +70,16 @@ type attemptRace[Response any] struct {
 
 // sendDuplicates sends the first duplicate at dueAt, and the others until ctx ends.
 func (r *attemptRace[Response]) sendDuplicates(
-	ctx context.Context, dueAt time.Time, to *endpoint, retries *retrier,
+	ctx context.Context, dueAt time.Time, silent *endpoint, retries *retrier,
 	attempt func(context.Context, *endpoint) (Response, error),
 ) {
 	deadline, _ := ctx.Deadline()
 	for due := 0; due < maxDuplicates && awaitDuplicate(ctx, dueAt); due++ {
 		if retries.client.duplicateLimit.admit() {
-			retries.hadUnknownOutcome = retries.policy.writes
-			to.reconnect()
+			retries.hadUnknownOutcome = retries.policy.writes || retries.policy.hasCallID
+			silent.reconnect()
+			retries.client.current.CompareAndSwap(silent, retries.client.endpointAfter(silent))
+			to := retries.client.current.Load()
 			r.start(func() (Response, error) { return attemptCall(ctx, to, retries.policy, time.Until(deadline), attempt) })
 		}
 		delay, hasNext := retries.duplicateDelay(time.Until(deadline))

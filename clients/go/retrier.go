@@ -36,6 +36,8 @@ type retrier struct {
 	last *Error
 	// Whether an attempt that was repeated may have changed something.
 	hadUnknownOutcome bool
+	// Whether a call with an id has had its retry.
+	isRetriedByID bool
 	// Whether the policy's retryUntil has replaced a later deadline.
 	isShortened bool
 }
@@ -71,7 +73,15 @@ func (r *retrier) shareOf(remaining time.Duration) time.Duration {
 // duplicateDelay returns the time until the next duplicate of an attempt, and whether it gets one.
 func (r *retrier) duplicateDelay(remaining time.Duration) (time.Duration, bool) {
 	delay := r.shareOf(remaining)
-	return delay, r.policy.hasDuplicates && len(r.client.endpoints) == 1 && delay+minRetryTime < remaining
+	return delay, r.mayDuplicate() && delay+minRetryTime < remaining
+}
+
+// mayDuplicate gives a call with an id one duplicate. That lasts until the deadline, and so must not outlast the id.
+func (r *retrier) mayDuplicate() bool {
+	if r.policy.hasCallID {
+		return !r.hadUnknownOutcome && !r.policy.retryUntil.Before(r.deadline)
+	}
+	return r.policy.hasDuplicates && len(r.client.endpoints) == 1
 }
 
 // awaitNextAttempt makes the pause after a failed attempt. It returns false at once if no attempt may follow.
@@ -80,7 +90,7 @@ func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
 		return false
 	}
 	pause := r.client.retryDelay(r.attempt, r.last)
-	retriesByID := r.policy.hasCallID && !r.hadUnknownOutcome && r.last.isNodeFailure()
+	retriesByID := r.policy.hasCallID && !r.isRetriedByID && r.last.isNodeFailure()
 	if retriesByID {
 		pause = 0 // it happens once, so it needs no back-off
 	}
@@ -94,6 +104,7 @@ func (r *retrier) awaitNextAttempt(ctx context.Context) bool {
 	if retriesByID || (r.policy.writes && r.last.isOutcomeUnknown()) {
 		r.hadUnknownOutcome = true
 	}
+	r.isRetriedByID = r.isRetriedByID || retriesByID
 	r.attempt++
 	sleep(ctx, pause)
 	return true

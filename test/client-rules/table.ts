@@ -30,6 +30,7 @@ import { SCOPES } from "./cases/scopes.ts";
 import { RENEWAL_GROUPS } from "./cases/renewal-groups.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { SHARING_AFTER_DELAYS } from "./cases/sharing-after-delays.ts";
+import { SILENT_NODE } from "./cases/silent-node.ts";
 import { SLOW_CONSUMERS } from "./cases/slow-consumers.ts";
 import { SPILL_READERS } from "./cases/spill-readers.ts";
 import { SPILL_STORES } from "./cases/spill-stores.ts";
@@ -57,6 +58,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   deadlines: DEADLINES,
   "unknown outcomes": UNKNOWN_OUTCOMES,
   "expiring ids": EXPIRING_IDS,
+  "a silent node": SILENT_NODE,
   reasons: REASONS,
   broadcasts: BROADCASTS,
   fences: FENCES,

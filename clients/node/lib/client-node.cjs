@@ -5714,7 +5714,7 @@ class ProgramWork {
 }
 
 // src/client/claims/claim-renewals.ts
-var import_protobuf3 = require("@bufbuild/protobuf");
+var import_protobuf4 = require("@bufbuild/protobuf");
 var import_wkt4 = require("@bufbuild/protobuf/wkt");
 
 // src/rpc/client-services.ts
@@ -5739,7 +5739,33 @@ var RENEW_CLAIMS = {
 };
 
 // src/client/transport/retry-rules.ts
+var import_protobuf3 = require("@bufbuild/protobuf");
 var import_connect5 = require("@connectrpc/connect");
+
+// src/portable/actors/call-id.ts
+var MAX_CALL_ID_BYTES = 256;
+var DEFAULT_TTL_MS = 86400000;
+var RETRY_SHARE = 0.9;
+function callIdOf({ id, idTtl } = {}) {
+  if (id === undefined) {
+    if (idTtl === undefined)
+      return;
+    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
+  }
+  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
+  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
+}
+function isRecordedRejection({ rejection }) {
+  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
+}
+function retryWindowMs(ttlMs = DEFAULT_TTL_MS) {
+  return RETRY_SHARE * ttlMs;
+}
+function expiringIdError(last) {
+  const problem = `an attempt may have taken effect (${last.message}), and its id may expire before a retry`;
+  const message = `sendToOwner: ${problem}: check the effect, and raise idTtl`;
+  return new HedgerowError("outcome_unknown", message, { cause: last });
+}
 
 // src/rpc/refusals.ts
 function isPermanentRefusal({ code, key, current }, conditions = []) {
@@ -5924,6 +5950,8 @@ function errorAfterUnknownOutcome(last, request) {
     return last;
   if (isPermanentRefusal(last, conditionsOf(request)))
     return last;
+  if (import_protobuf3.isMessage(request, SendToOwnerOnceRequestSchema) && isRecordedRejection(last))
+    return last;
   const { leader, retryDelayMs } = last;
   const message = `an earlier attempt may have succeeded; ${last.message}`;
   return new HedgerowError("outcome_unknown", message, { cause: last, leader, retryDelayMs });
@@ -5940,7 +5968,7 @@ function claimRenewals(calls) {
   return {
     maxClaims: MAX_GROUP_CLAIMS,
     async send(claims, { onlyAt, timeoutMs }) {
-      const request = joinBytes(claims.map((claim) => claim.bytes ??= import_protobuf3.toBinary(input, import_protobuf3.create(input, claim.request))));
+      const request = joinBytes(claims.map((claim) => claim.bytes ??= import_protobuf4.toBinary(input, import_protobuf4.create(input, claim.request))));
       try {
         const response = await calls.callInBatch(onlyAt, { method, request, timeoutMs });
         return response === null ? "alone" : outcomesOf(response, claims.length);
@@ -5953,7 +5981,7 @@ function claimRenewals(calls) {
   };
 }
 function outcomesOf(response, count) {
-  const { lease, sendAlone, failed, error } = import_protobuf3.fromBinary(RENEW_CLAIMS.output, response);
+  const { lease, sendAlone, failed, error } = import_protobuf4.fromBinary(RENEW_CLAIMS.output, response);
   const outcomes = Array(count).fill(Math.max(0, lease ? import_wkt4.durationMs(lease) : 0));
   const failure = failed.length > 0 ? new HedgerowError("unavailable", error) : "alone";
   for (const position of sendAlone)
@@ -6764,7 +6792,7 @@ function protocolClientOf(callOf) {
 }
 
 // src/client/transport/calls.ts
-var import_protobuf8 = require("@bufbuild/protobuf");
+var import_protobuf9 = require("@bufbuild/protobuf");
 var import_wkt9 = require("@bufbuild/protobuf/wkt");
 
 // src/rpc/acknowledgement.ts
@@ -6782,31 +6810,6 @@ function checkAcknowledgement(reply) {
   if (field === undefined || reply[field])
     return reply;
   throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
-}
-
-// src/portable/actors/call-id.ts
-var MAX_CALL_ID_BYTES = 256;
-var DEFAULT_TTL_MS = 86400000;
-var RETRY_SHARE = 0.9;
-function callIdOf({ id, idTtl } = {}) {
-  if (id === undefined) {
-    if (idTtl === undefined)
-      return;
-    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
-  }
-  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
-  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
-}
-function isRecordedRejection({ rejection }) {
-  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
-}
-function retryWindowMs(ttlMs = DEFAULT_TTL_MS) {
-  return RETRY_SHARE * ttlMs;
-}
-function expiringIdError(last) {
-  const problem = `an attempt may have taken effect (${last.message}), and its id may expire before a retry`;
-  const message = `sendToOwner: ${problem}: check the effect, and raise idTtl`;
-  return new HedgerowError("outcome_unknown", message, { cause: last });
 }
 
 // src/runtime/uncached-iterator.ts
@@ -6938,7 +6941,7 @@ function inCurrentContext(work) {
 }
 
 // src/client/transport/attempt-sender.ts
-var import_protobuf4 = require("@bufbuild/protobuf");
+var import_protobuf5 = require("@bufbuild/protobuf");
 
 // src/client/transport/idle-timeout.ts
 var IDLE_TIMEOUT_MS = 12000;
@@ -7155,7 +7158,7 @@ class AttemptSender {
       const input = fromArray([request]);
       return await connectionTo(connection).stream(method, signal, undefined, headers, input);
     }
-    const message = import_protobuf4.create(method.input, request);
+    const message = import_protobuf5.create(method.input, request);
     const response = await plainStream(connection, method, message, signal, headers);
     return response;
   }
@@ -7550,14 +7553,16 @@ class CallLimiters {
 
 // src/client/transport/call-with-id.ts
 async function sendCallWithId(call) {
-  const { operation, run, senderWithin } = call;
+  const { operation, retryUntil, run, senderWithin } = call;
   const send = senderWithin(operation);
   let failedUrl = null;
+  const sendAndRecord = (url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
+    failedUrl = isNodeFailure(thrown) ? url : null;
+    throw thrown;
+  });
   try {
-    return await run(operation, (url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
-      failedUrl = isNodeFailure(thrown) ? url : null;
-      throw thrown;
-    }));
+    const ifSlow = operation.deadline <= retryUntil ? "duplicate once" : "wait";
+    return await run(operation, sendAndRecord, ifSlow);
   } catch (first) {
     if (failedUrl === null || operation.ended !== null)
       throw first;
@@ -7803,7 +7808,7 @@ function readError(cause) {
 }
 
 // src/client/transport/retrier.ts
-var import_protobuf5 = require("@bufbuild/protobuf");
+var import_protobuf6 = require("@bufbuild/protobuf");
 var import_wkt8 = require("@bufbuild/protobuf/wkt");
 
 // src/client/transport/duplicated-attempt.ts
@@ -7999,17 +8004,19 @@ class Retrier {
         if (attempt >= retries)
           return await send(url, operation.remainingMs());
         const sent = send(url, this.#attemptMs(operation, rules));
-        if (rules.ifSlow !== "duplicate" || this.addresses.urls.length > 1)
+        const mayDuplicate = () => attempt < retries && this.#mayDuplicate(rules, hadUnknownOutcome);
+        if (!mayDuplicate())
           return await sent;
         return await duplicatedAttempt(clock, sent, {
           limit: this.addresses.duplicateLimit,
-          delayMs: () => attempt < retries ? this.#duplicateDelayMs(operation, rules) : null,
+          delayMs: () => mayDuplicate() ? this.#duplicateDelayMs(operation, rules) : null,
           send: async () => {
             operation.check();
             attempt++;
-            hadUnknownOutcome ||= idempotency === "idempotent";
+            hadUnknownOutcome ||= idempotency !== "read";
             this.addresses.reconnect(url);
-            return await send(url, operation.remainingMs());
+            this.addresses.leave(url);
+            return await send(this.addresses.current, operation.remainingMs());
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read"))
         });
@@ -8056,6 +8063,11 @@ class Retrier {
     const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }
+  #mayDuplicate({ ifSlow }, hadUnknownOutcome) {
+    if (ifSlow === "duplicate once")
+      return !hadUnknownOutcome;
+    return ifSlow === "duplicate" && this.addresses.urls.length === 1;
+  }
   #duplicateDelayMs(operation, rules) {
     const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
     const delayMs = shareMs(remainingMs, rules);
@@ -8076,7 +8088,7 @@ class Retrier {
   async #locate(operation) {
     const timeoutMs = Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs());
     const { status } = HedgerowService.method;
-    const request = import_protobuf5.create(status.input);
+    const request = import_protobuf6.create(status.input);
     const requests = [...new Set(this.addresses.urls)].map(async (url) => {
       const response = await this.sender.connectCall(url, status, request, timeoutMs, {}, operation);
       const { node, members } = response.message;
@@ -8097,14 +8109,14 @@ function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
-  if (STREAM_POLLS.some((schema) => import_protobuf5.isMessage(request, schema)))
+  if (STREAM_POLLS.some((schema) => import_protobuf6.isMessage(request, schema)))
     return STREAM_WAIT_MS;
-  const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
+  const isClaim = import_protobuf6.isMessage(request, AcquireLockRequestSchema) || import_protobuf6.isMessage(request, AcquireSemaphoreRequestSchema);
   return isClaim && request.wait !== undefined ? import_wkt8.durationMs(request.wait) : 0;
 }
 
 // src/client/transport/sharing/sent-batch.ts
-var import_protobuf6 = require("@bufbuild/protobuf");
+var import_protobuf7 = require("@bufbuild/protobuf");
 
 // src/client/transport/sharing/refusals.ts
 var import_connect8 = require("@connectrpc/connect");
@@ -8174,7 +8186,7 @@ class SentBatch {
       return response;
     };
     const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
-    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf6.create(method.input, { calls }), this.#operation.signal);
+    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf7.create(method.input, { calls }), this.#operation.signal);
     this.#received = "stream";
     for await (const response of responses) {
       for (const result of response.results) {
@@ -8397,7 +8409,7 @@ class SharedRequests {
 }
 
 // src/client/transport/watch-opener.ts
-var import_protobuf7 = require("@bufbuild/protobuf");
+var import_protobuf8 = require("@bufbuild/protobuf");
 class WatchOpener {
   options;
   constructor(options) {
@@ -8411,7 +8423,7 @@ class WatchOpener {
       const begin = (ms) => new Operation(clock, method.name, { signal }, ms, shutdown);
       const opening = __using(__stack, begin(Math.min(timeoutMs, rules.timeoutMs ?? Infinity) + graceMs), 0);
       const deadline = clock.now() + timeoutMs + graceMs;
-      const request = import_protobuf7.create(method.input, given);
+      const request = import_protobuf8.create(method.input, given);
       let lastUrl = "";
       const attempt = async (url, attemptMs) => {
         lastUrl = url;
@@ -8507,13 +8519,13 @@ class Calls {
     return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, import_protobuf8.create(method.input, given));
+    const request = this.#withId(method, import_protobuf9.create(method.input, given));
     if (options.onlyAt)
       return this.#attemptOnce(options.onlyAt, method, request, options);
     return this.#call(method, request, options, (send) => send(request));
   }
   get(given, options) {
-    const request = import_protobuf8.create(GetRequestSchema, given);
+    const request = import_protobuf9.create(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, request, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
   get positionReads() {
@@ -8650,7 +8662,7 @@ class Calls {
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = import_protobuf8.create(status.input, { askLogTime: true });
+    const request = import_protobuf9.create(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.#shared.logTime.update(microsOf(logTime));
@@ -8675,8 +8687,8 @@ class Calls {
       maxAttemptMs,
       ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
-    const run = (within, send) => this.#retrier.run(within, send, rules);
-    const hasId = import_protobuf8.isMessage(request, SendToOwnerOnceRequestSchema);
+    const run = (within, send, ifSlow) => this.#retrier.run(within, send, ifSlow === undefined ? rules : { ...rules, ifSlow });
+    const hasId = import_protobuf9.isMessage(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0 ? sendCallWithId({
       operation,
       retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && import_wkt9.durationMs(request.idTtl)),
@@ -8710,7 +8722,7 @@ class Calls {
   }
 }
 function awaitedBy(write, starts) {
-  if (import_protobuf8.isMessage(write, TransactRequestSchema))
+  if (import_protobuf9.isMessage(write, TransactRequestSchema))
     return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
   const { key, prefix } = write;
   return starts.before([key], prefix);
@@ -8797,9 +8809,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/subscribe.ts
-var import_protobuf9 = require("@bufbuild/protobuf");
+var import_protobuf10 = require("@bufbuild/protobuf");
 async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...options }, confirmationMs, onOutage) {
-  const { topic, heartbeats, resumable } = import_protobuf9.create(SubscribeRequestSchema, given);
+  const { topic, heartbeats, resumable } = import_protobuf10.create(SubscribeRequestSchema, given);
   let { resumeToken } = given;
   let state = "unconfirmed";
   let interruptedAt = 0;
@@ -8838,9 +8850,9 @@ function isOutage(error) {
 }
 
 // src/client/transport/watch-log.ts
-var import_protobuf10 = require("@bufbuild/protobuf");
+var import_protobuf11 = require("@bufbuild/protobuf");
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, start, readAgain, ...options }) {
-  const { key, fromId } = import_protobuf10.create(WatchLogRequestSchema, given);
+  const { key, fromId } = import_protobuf11.create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
     const { signal, headers } = options;
@@ -8852,7 +8864,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, s
   if (fromId === undefined)
     position.begin(await (start ?? readNewest()));
   if (initial && position.current)
-    yield import_protobuf10.create(WatchLogResponseSchema, { entry: position.current });
+    yield import_protobuf11.create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => {
     const { fromId, lastVersion } = position;
@@ -8934,9 +8946,9 @@ function compare2(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-var import_protobuf11 = require("@bufbuild/protobuf");
+var import_protobuf12 = require("@bufbuild/protobuf");
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = import_protobuf11.create(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = import_protobuf12.create(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -8972,7 +8984,7 @@ function isSameState(a, b) {
 }
 
 // src/client/transport/check-request.ts
-var import_protobuf12 = require("@bufbuild/protobuf");
+var import_protobuf13 = require("@bufbuild/protobuf");
 function checkRequest(method, request) {
   const faults = [];
   findInMessage(method.input, request ?? {}, "", faults);
@@ -9028,7 +9040,7 @@ function findInField(field, given, path, faults) {
 }
 function findInValue(field, given, path, faults) {
   if (field.message === undefined) {
-    const [fix, is] = SCALARS[field.scalar ?? import_protobuf12.ScalarType.INT32] ?? WHOLE_NUMBER;
+    const [fix, is] = SCALARS[field.scalar ?? import_protobuf13.ScalarType.INT32] ?? WHOLE_NUMBER;
     if (!is(given))
       faults.push(wrongType(path, given, fix));
   } else {
@@ -9041,14 +9053,14 @@ var LONG_NUMBER = [
   (given) => typeof given === "bigint" || Number.isSafeInteger(given)
 ];
 var SCALARS = {
-  [import_protobuf12.ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
-  [import_protobuf12.ScalarType.BYTES]: [
+  [import_protobuf13.ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
+  [import_protobuf13.ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
   ],
-  [import_protobuf12.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
-  [import_protobuf12.ScalarType.INT64]: LONG_NUMBER,
-  [import_protobuf12.ScalarType.UINT64]: LONG_NUMBER
+  [import_protobuf13.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
+  [import_protobuf13.ScalarType.INT64]: LONG_NUMBER,
+  [import_protobuf13.ScalarType.UINT64]: LONG_NUMBER
 };
 function wrongType(path, given, fix) {
   const isBrokenText = typeof given === "string" && fix === "a string";
@@ -11587,7 +11599,7 @@ function repliesOf({ node, messages, failure }) {
 async function* noReplies() {}
 
 // src/client/transport/feed/client-feed.ts
-var import_protobuf14 = require("@bufbuild/protobuf");
+var import_protobuf15 = require("@bufbuild/protobuf");
 
 // src/client/transport/stream-freshness.ts
 var import_wkt15 = require("@bufbuild/protobuf/wkt");
@@ -11933,7 +11945,7 @@ class StreamFreshness {
 }
 
 // src/client/transport/feed/feed-requests.ts
-var import_protobuf13 = require("@bufbuild/protobuf");
+var import_protobuf14 = require("@bufbuild/protobuf");
 var { watchFeed, changeFeed } = HedgerowService.method;
 
 class FeedRequestFailure {
@@ -11948,7 +11960,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
   const observer = new StatusObserver(withIdleTimeout(connection.http, clock));
   let received = "no stream";
   try {
-    const request = import_protobuf13.create(watchFeed.input, { add });
+    const request = import_protobuf14.create(watchFeed.input, { add });
     const observed = { ...connection, http: observer.http };
     const { header, body } = await openPlainStream(observed, watchFeed, request, operation.signal);
     received = "stream";
@@ -11968,7 +11980,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
 async function sendFeedChange(connection, change, attempt) {
   const observer = new StatusObserver(connection.http);
   try {
-    const request = codecOf(changeFeed).request.serialize(import_protobuf13.create(changeFeed.input, change));
+    const request = codecOf(changeFeed).request.serialize(import_protobuf14.create(changeFeed.input, change));
     await plainCall({ ...connection, http: observer.http }, changeFeed, request, attempt);
   } catch (thrown) {
     throw observer.failureWith(failureOf(thrown));
@@ -12232,7 +12244,7 @@ class ClientFeed {
     return this.#freshness;
   }
   add(request, requestBytes, maxUnreadBytes, operation) {
-    const wire = import_protobuf14.create(FeedItemSchema, { id: ++this.#lastId, request });
+    const wire = import_protobuf15.create(FeedItemSchema, { id: ++this.#lastId, request });
     const item = new ItemStream(this, wire, maxUnreadBytes, operation);
     this.#items.set(wire.id, item);
     this.#changes.add(wire, requestBytes);
@@ -12457,7 +12469,7 @@ function overheadOf({ case: kind, value }) {
   return RESPONSE_OVERHEAD_BYTES * (1 + (kind === "prefix" ? value.entries.length : 1));
 }
 function heartbeatOf({ request }) {
-  return request.case === "prefix" ? import_protobuf14.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf14.create(WatchLogResponseSchema);
+  return request.case === "prefix" ? import_protobuf15.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf15.create(WatchLogResponseSchema);
 }
 function bytesOfIds(ids) {
   let bytes = 0;
@@ -14639,7 +14651,7 @@ function slowOpeningError() {
 }
 
 // src/client/attach/delivery-runner.ts
-var import_protobuf15 = require("@bufbuild/protobuf");
+var import_protobuf16 = require("@bufbuild/protobuf");
 var import_wkt18 = require("@bufbuild/protobuf/wkt");
 
 // src/observe/program-sdk.ts
@@ -14911,7 +14923,7 @@ function stepResult({ grant, operation, maxReplyBytes }, outcome) {
     ...each,
     cancelAlarm: each.cancelAlarm ?? false
   }));
-  const namedAlarms = changes && import_protobuf15.create(NamedAlarmChangesSchema, { changes });
+  const namedAlarms = changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes });
   const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
   return { ...replyResult(reply, maxReplyBytes), change };
 }
@@ -15492,14 +15504,14 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-var import_protobuf16 = require("@bufbuild/protobuf");
+var import_protobuf17 = require("@bufbuild/protobuf");
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf16.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf17.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
@@ -15650,7 +15662,7 @@ function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfer
 
 // src/client/attach/result-shortcut.ts
 var import_node_net = require("node:net");
-var import_protobuf17 = require("@bufbuild/protobuf");
+var import_protobuf18 = require("@bufbuild/protobuf");
 var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
 var SUCCESS = [
   `\r
@@ -15674,8 +15686,8 @@ content-type: application/proto\r
 `;
   const idle = [];
   return async (given, { timeoutMs, signal }) => {
-    const request = import_protobuf17.create(FinishDeliveriesRequestSchema, given);
-    const body = import_protobuf17.toBinary(FinishDeliveriesRequestSchema, request);
+    const request = import_protobuf18.create(FinishDeliveriesRequestSchema, given);
+    const body = import_protobuf18.toBinary(FinishDeliveriesRequestSchema, request);
     let head = `${start}hedgerow-attachment: ${request.attachment}\r
 `;
     for (const [name, value] of await headers())

@@ -5432,7 +5432,33 @@ var RENEW_CLAIMS = {
 };
 
 // src/client/transport/retry-rules.ts
+import { isMessage } from "@bufbuild/protobuf";
 import { Code as Code5, ConnectError as ConnectError4 } from "@connectrpc/connect";
+
+// src/portable/actors/call-id.ts
+var MAX_CALL_ID_BYTES = 256;
+var DEFAULT_TTL_MS = 86400000;
+var RETRY_SHARE = 0.9;
+function callIdOf({ id, idTtl } = {}) {
+  if (id === undefined) {
+    if (idTtl === undefined)
+      return;
+    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
+  }
+  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
+  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
+}
+function isRecordedRejection({ rejection }) {
+  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
+}
+function retryWindowMs(ttlMs = DEFAULT_TTL_MS) {
+  return RETRY_SHARE * ttlMs;
+}
+function expiringIdError(last) {
+  const problem = `an attempt may have taken effect (${last.message}), and its id may expire before a retry`;
+  const message = `sendToOwner: ${problem}: check the effect, and raise idTtl`;
+  return new HedgerowError("outcome_unknown", message, { cause: last });
+}
 
 // src/rpc/refusals.ts
 function isPermanentRefusal({ code, key, current }, conditions = []) {
@@ -5616,6 +5642,8 @@ function errorAfterUnknownOutcome(last, request) {
   if (isOutcomeUnknownToClient(last) || last.code === "canceled")
     return last;
   if (isPermanentRefusal(last, conditionsOf(request)))
+    return last;
+  if (isMessage(request, SendToOwnerOnceRequestSchema) && isRecordedRejection(last))
     return last;
   const { leader, retryDelayMs } = last;
   const message = `an earlier attempt may have succeeded; ${last.message}`;
@@ -6459,7 +6487,7 @@ function protocolClientOf(callOf) {
 // src/client/transport/calls.ts
 import {
   create as create8,
-  isMessage as isMessage2
+  isMessage as isMessage3
 } from "@bufbuild/protobuf";
 import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
 
@@ -6478,31 +6506,6 @@ function checkAcknowledgement(reply) {
   if (field === undefined || reply[field])
     return reply;
   throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
-}
-
-// src/portable/actors/call-id.ts
-var MAX_CALL_ID_BYTES = 256;
-var DEFAULT_TTL_MS = 86400000;
-var RETRY_SHARE = 0.9;
-function callIdOf({ id, idTtl } = {}) {
-  if (id === undefined) {
-    if (idTtl === undefined)
-      return;
-    throw usageError("sendToOwner: idTtl has no effect without an id: add one, or drop it");
-  }
-  checkFilled("sendToOwner: the call's id", id, MAX_CALL_ID_BYTES);
-  return { id, ttlMs: requireTtl("sendToOwner: the id", idTtl ?? DEFAULT_TTL_MS) };
-}
-function isRecordedRejection({ rejection }) {
-  return rejection !== undefined && !rejection.code.startsWith("hedgerow.");
-}
-function retryWindowMs(ttlMs = DEFAULT_TTL_MS) {
-  return RETRY_SHARE * ttlMs;
-}
-function expiringIdError(last) {
-  const problem = `an attempt may have taken effect (${last.message}), and its id may expire before a retry`;
-  const message = `sendToOwner: ${problem}: check the effect, and raise idTtl`;
-  return new HedgerowError("outcome_unknown", message, { cause: last });
 }
 
 // src/runtime/uncached-iterator.ts
@@ -7248,14 +7251,16 @@ class CallLimiters {
 
 // src/client/transport/call-with-id.ts
 async function sendCallWithId(call) {
-  const { operation, run, senderWithin } = call;
+  const { operation, retryUntil, run, senderWithin } = call;
   const send = senderWithin(operation);
   let failedUrl = null;
+  const sendAndRecord = (url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
+    failedUrl = isNodeFailure(thrown) ? url : null;
+    throw thrown;
+  });
   try {
-    return await run(operation, (url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
-      failedUrl = isNodeFailure(thrown) ? url : null;
-      throw thrown;
-    }));
+    const ifSlow = operation.deadline <= retryUntil ? "duplicate once" : "wait";
+    return await run(operation, sendAndRecord, ifSlow);
   } catch (first) {
     if (failedUrl === null || operation.ended !== null)
       throw first;
@@ -7501,7 +7506,7 @@ function readError(cause) {
 }
 
 // src/client/transport/retrier.ts
-import { create as create5, isMessage } from "@bufbuild/protobuf";
+import { create as create5, isMessage as isMessage2 } from "@bufbuild/protobuf";
 import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 
 // src/client/transport/duplicated-attempt.ts
@@ -7697,17 +7702,19 @@ class Retrier {
         if (attempt >= retries)
           return await send(url, operation.remainingMs());
         const sent = send(url, this.#attemptMs(operation, rules));
-        if (rules.ifSlow !== "duplicate" || this.addresses.urls.length > 1)
+        const mayDuplicate = () => attempt < retries && this.#mayDuplicate(rules, hadUnknownOutcome);
+        if (!mayDuplicate())
           return await sent;
         return await duplicatedAttempt(clock, sent, {
           limit: this.addresses.duplicateLimit,
-          delayMs: () => attempt < retries ? this.#duplicateDelayMs(operation, rules) : null,
+          delayMs: () => mayDuplicate() ? this.#duplicateDelayMs(operation, rules) : null,
           send: async () => {
             operation.check();
             attempt++;
-            hadUnknownOutcome ||= idempotency === "idempotent";
+            hadUnknownOutcome ||= idempotency !== "read";
             this.addresses.reconnect(url);
-            return await send(url, operation.remainingMs());
+            this.addresses.leave(url);
+            return await send(this.addresses.current, operation.remainingMs());
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read"))
         });
@@ -7754,6 +7761,11 @@ class Retrier {
     const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
   }
+  #mayDuplicate({ ifSlow }, hadUnknownOutcome) {
+    if (ifSlow === "duplicate once")
+      return !hadUnknownOutcome;
+    return ifSlow === "duplicate" && this.addresses.urls.length === 1;
+  }
   #duplicateDelayMs(operation, rules) {
     const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
     const delayMs = shareMs(remainingMs, rules);
@@ -7795,9 +7807,9 @@ function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   return Math.min(remainingMs, maxAttemptMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
 }
 function waitMsOf(request) {
-  if (STREAM_POLLS.some((schema) => isMessage(request, schema)))
+  if (STREAM_POLLS.some((schema) => isMessage2(request, schema)))
     return STREAM_WAIT_MS;
-  const isClaim = isMessage(request, AcquireLockRequestSchema) || isMessage(request, AcquireSemaphoreRequestSchema);
+  const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
   return isClaim && request.wait !== undefined ? durationMs5(request.wait) : 0;
 }
 
@@ -8375,8 +8387,8 @@ class Calls {
       maxAttemptMs,
       ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
-    const run = (within, send) => this.#retrier.run(within, send, rules);
-    const hasId = isMessage2(request, SendToOwnerOnceRequestSchema);
+    const run = (within, send, ifSlow) => this.#retrier.run(within, send, ifSlow === undefined ? rules : { ...rules, ifSlow });
+    const hasId = isMessage3(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0 ? sendCallWithId({
       operation,
       retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && durationMs6(request.idTtl)),
@@ -8410,7 +8422,7 @@ class Calls {
   }
 }
 function awaitedBy(write, starts) {
-  if (isMessage2(write, TransactRequestSchema))
+  if (isMessage3(write, TransactRequestSchema))
     return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
   const { key, prefix } = write;
   return starts.before([key], prefix);

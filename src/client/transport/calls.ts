@@ -45,6 +45,7 @@ import {
   isWrite,
   lacksId,
   mayRepeat,
+  type SlowAttemptRule,
   slowAttemptRuleOf,
 } from "./retry-rules.ts";
 import { acquisitionAfter, type BatchableCallOptions } from "./sharing/call-kinds.ts";
@@ -331,8 +332,11 @@ export class Calls {
       maxAttemptMs,
       ifSlow: slowAttemptRuleOf(method, idempotency, request),
     };
-    const run = (within: Operation, send: ReturnType<typeof senderWithin>) =>
-      this.#retrier.run(within, send, rules);
+    const run = (
+      within: Operation,
+      send: ReturnType<typeof senderWithin>,
+      ifSlow?: SlowAttemptRule,
+    ) => this.#retrier.run(within, send, ifSlow === undefined ? rules : { ...rules, ifSlow });
     const hasId = isMessage(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0
       ? sendCallWithId({

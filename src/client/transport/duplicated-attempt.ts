@@ -10,7 +10,7 @@ export interface Duplication<T> {
   readonly limit: DuplicateLimit;
   /** Milliseconds from now until the next duplicate; null if no time is left for one. */
   delayMs(): number | null;
-  /** Sends the attempt's request again, on a new connection. */
+  /** Sends the attempt's request again, on a new connection or to the next address. */
   send(): Promise<T>;
   /** Whether a duplicate's error is a node's decision. */
   isDecision(error: unknown): boolean;

@@ -92,16 +92,19 @@ export class Retrier {
         if (ended !== null) throw new NotSent(ended);
         if (attempt >= retries) return await send(url, operation.remainingMs());
         const sent = send(url, this.#attemptMs(operation, rules));
-        if (rules.ifSlow !== "duplicate" || this.addresses.urls.length > 1) return await sent;
+        const mayDuplicate = () =>
+          attempt < retries && this.#mayDuplicate(rules, hadUnknownOutcome);
+        if (!mayDuplicate()) return await sent;
         return await duplicatedAttempt(clock, sent, {
           limit: this.addresses.duplicateLimit,
-          delayMs: () => (attempt < retries ? this.#duplicateDelayMs(operation, rules) : null),
+          delayMs: () => (mayDuplicate() ? this.#duplicateDelayMs(operation, rules) : null),
           send: async () => {
             operation.check();
             attempt++;
-            hadUnknownOutcome ||= idempotency === "idempotent";
+            hadUnknownOutcome ||= idempotency !== "read";
             this.addresses.reconnect(url);
-            return await send(url, operation.remainingMs());
+            this.addresses.leave(url);
+            return await send(this.addresses.current, operation.remainingMs());
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
         });
@@ -161,6 +164,11 @@ export class Retrier {
     if (ifSlow === "always wait") return remainingMs;
     const endsEarly = this.addresses.urls.length > 1 || ifSlow === "retry";
     return endsEarly && idempotency !== "at most once" ? shareMs(remainingMs, rules) : remainingMs;
+  }
+
+  #mayDuplicate({ ifSlow }: AttemptRules, hadUnknownOutcome: boolean): boolean {
+    if (ifSlow === "duplicate once") return !hadUnknownOutcome;
+    return ifSlow === "duplicate" && this.addresses.urls.length === 1;
   }
 
   /** A duplicate leaves when a client with several addresses would call the next. */

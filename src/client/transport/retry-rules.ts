@@ -1,7 +1,11 @@
-import type { DescMethod } from "@bufbuild/protobuf";
+import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError, isOutcomeUnknown } from "../../errors.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  HedgerowService,
+  SendToOwnerOnceRequestSchema,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { isRecordedRejection } from "../../portable/actors/call-id.ts";
 import { CLIENT_METHODS, type ClientMethodName as Method } from "../../rpc/client-services.ts";
 import { isPermanentRefusal } from "../../rpc/refusals.ts";
 
@@ -141,9 +145,9 @@ const ORDER_DEPENDENT: ReadonlySet<string> = new Set<Method>([
 
 /**
  * The treatment of a slow attempt at the only address: send a duplicate beside it, end it and retry, or wait for it.
- * "always wait" also waits if the client has further addresses.
+ * "duplicate once" and "always wait" also hold if the client has further addresses.
  */
-export type SlowAttemptRule = "duplicate" | "retry" | "wait" | "always wait";
+export type SlowAttemptRule = "duplicate" | "duplicate once" | "retry" | "wait" | "always wait";
 
 /** `request` must be a request of the unary `method`. */
 export function slowAttemptRuleOf(
@@ -232,6 +236,7 @@ export function hasLastingEffect(method: DescMethod, idempotency: Idempotency): 
 export function errorAfterUnknownOutcome(last: HedgerowError, request: unknown): HedgerowError {
   if (isOutcomeUnknownToClient(last) || last.code === "canceled") return last;
   if (isPermanentRefusal(last, conditionsOf(request))) return last;
+  if (isMessage(request, SendToOwnerOnceRequestSchema) && isRecordedRejection(last)) return last;
   const { leader, retryDelayMs } = last;
   const message = `an earlier attempt may have succeeded; ${last.message}`;
   return new HedgerowError("outcome_unknown", message, { cause: last, leader, retryDelayMs });

@@ -27,7 +27,8 @@ const RETRY_WITH_ID: Case = {
   steps: [
     { call: "sendToOwner", key: "k", id: "mine", timeoutMs: 10_000 },
     { request: "SendToOwnerOnce", as: "first", respond: "nothing" },
-    { passMs: 6_000 },
+    { request: "SendToOwnerOnce", respond: "nothing" }, // the duplicate
+    { passMs: 1_000 },
     { respondTo: "first", respond: "connection breaks" },
     { request: "SendToOwnerOnce", with: { id: "mine" }, respond: "nothing" },
     { fails: ["timeout", "outcome_unknown"], afterMs: { min: 3_500, max: 5_000 } },

@@ -1,15 +1,16 @@
 """Sends a message with an id to the owner of a key."""
 
+from functools import partial
 from typing import NamedTuple
 
 from protobuf.wkt import Duration
 
 from .._arguments import Seconds, check_text, seconds_of
-from .._errors import HedgerowError, RejectedError
+from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
 from .calls import Calls
-from .retry_rules import error_after_unknown_outcome, is_outcome_unknown
+from .retry_rules import error_after_unknown_outcome, is_outcome_unknown, is_recorded_rejection
 from .service import Service
 
 _MIN_TIMEOUT = 0.001
@@ -35,15 +36,17 @@ def call_id_of(id: str | None, ttl: Seconds | None) -> CallId | None:
 
 
 async def send_call_with_id(calls: Calls, request: pb.SendToOwnerOnceRequest, timeout: Seconds | None) -> bytes:
-    """Sends the call, and retries it once if the called node has stopped or not responded.
+    """Sends the call. Duplicates it once if the called node is silent, and retries it once if that node has failed.
 
     A node that reports an unknown outcome has retried already. More retries could take a call that kills its process to
     every pod. The retry ends before the id may expire.
     """
     deadline = now() + calls.timeout_of(timeout)
     retry_until = now() + _RETRY_SHARE * (_DEFAULT_TTL if request.id_ttl is None else request.id_ttl.to_seconds())
+    send = partial(calls.call, Service.send_to_owner_once, request, "at_most_once")
     try:
-        return (await calls.call(Service.send_to_owner_once, request, "at_most_once", timeout)).data
+        # A duplicate lasts until the deadline, and so must not outlast the id.
+        return (await send(timeout, has_one_duplicate=deadline <= retry_until)).data
     except HedgerowError as first:
         if not _is_node_failure(first) or calls.closed.is_aborted or deadline - now() < _MIN_TIMEOUT:
             raise
@@ -51,11 +54,11 @@ async def send_call_with_id(calls: Calls, request: pb.SendToOwnerOnceRequest, ti
         if remaining < _MIN_TIMEOUT:
             raise _expiring_id_error(first) from first
     try:
-        return (await calls.call(Service.send_to_owner_once, request, "at_most_once", remaining)).data
+        return (await send(remaining)).data
     except HedgerowError as last:
         if retry_until < deadline and last.code in ("timeout", "unavailable"):
             raise _expiring_id_error(last) from last
-        if is_outcome_unknown(last) or _is_recorded_rejection(last):
+        if is_outcome_unknown(last) or is_recorded_rejection(last):
             raise
         raise error_after_unknown_outcome(last) from last
 
@@ -66,13 +69,6 @@ def _expiring_id_error(last: HedgerowError) -> HedgerowError:
 
 
 def _is_node_failure(error: HedgerowError) -> bool:
+    if isinstance(error.__cause__, HedgerowError):  # a refusal beside a duplicate has become an unknown outcome
+        return _is_node_failure(error.__cause__)
     return error.code == "stopped" or (error.code == "outcome_unknown" and not error._is_from_node)
-
-
-def _is_recorded_rejection(error: HedgerowError) -> bool:
-    """Whether the node stores this error as the result of the call.
-
-    It stores no rejection with a `hedgerow.` code, such as for an unknown method, so another owner may have run the
-    first attempt.
-    """
-    return isinstance(error, RejectedError) and not error.rejection.code.startswith("hedgerow.")

@@ -28,6 +28,7 @@ from .retry_rules import (
     error_after_unknown_outcome,
     is_outcome_unknown,
     is_permanent_refusal,
+    is_recorded_rejection,
     is_transient,
     may_repeat,
 )
@@ -88,6 +89,10 @@ class _Call[Request, Response]:
     failures: int = 0
     expirations: int = 0
     had_unknown_outcome: bool = False
+    has_one_duplicate: bool = False
+    """Whether the call has an id, and so gets one duplicate with any number of addresses."""
+    connection: Connection | None = None
+    """The address of the attempt that may get a duplicate."""
 
     def set_valid_until(self, time: Timestamp | None) -> None:
         cast(Any, self.request).valid_until = time
@@ -95,6 +100,8 @@ class _Call[Request, Response]:
 
     def duplicate_time(self, time: float) -> float:
         """Time of the duplicate after a request of this time. Infinite if no time is left for a duplicate."""
+        if self.has_one_duplicate and self.had_unknown_outcome:
+            return math.inf
         time += min(share_of(self.deadline - time, self.wait), _MAX_WRITE_ATTEMPT if self.is_write else math.inf)
         return time if time + _MIN_RETRY < self.deadline else math.inf
 
@@ -121,7 +128,7 @@ class Calls:
             connection.on_stopping = partial(self.fail_over, connection)
         self._log_time = LogTime()
         self._duplicated = PerLoop(
-            lambda: DuplicatedAttempts[_Call[Any, Any]](self._send_duplicate, _Call.duplicate_time, _MIN_ATTEMPT)
+            lambda: DuplicatedAttempts[_Call[Any, Any]](self._start_duplicate, _Call.duplicate_time, _MIN_ATTEMPT)
         )
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -132,10 +139,12 @@ class Calls:
         idempotency: Idempotency,
         timeout: Seconds | None = None,
         wait: float = 0,
+        *,
+        has_one_duplicate: bool = False,
     ) -> Response:
         """Repeats the call until its timeout, where that is safe. No node counts as silent within `wait` seconds."""
         call = self._new_call(method, request, idempotency, timeout)
-        call.wait = wait
+        call.wait, call.has_one_duplicate = wait, has_one_duplicate
         return await self._complete(call)
 
     def call_blocking[Request, Response](
@@ -292,16 +301,23 @@ class Calls:
         """With one address a duplicate leaves when a client with several would call the next."""
         timeout = self._next_timeout(call)
         lacks_duplicates = call.idempotency == "at_most_once" or type(call.request) in _NEVER_DUPLICATED
-        if len(self._connections) > 1 or lacks_duplicates:
+        if not call.has_one_duplicate and (len(self._connections) > 1 or lacks_duplicates):
             return self.attempt(call.method, call.request, timeout)
+        call.connection = self.connection
         duplicated = self._duplicated.of(asyncio.get_running_loop())  # the attempt checks for a fork
         return duplicated.run(call, self.attempt(call.method, call.request, timeout), call.deadline - timeout)
+
+    def _start_duplicate[Request, Response](self, call: _Call[Request, Response]) -> Coroutine[Any, Any, Response]:
+        """Marks the call at once, since the time of its next duplicate depends on that."""
+        call.had_unknown_outcome |= call.idempotency != "read"
+        return self._send_duplicate(call)
 
     async def _send_duplicate[Request, Response](self, call: _Call[Request, Response]) -> Response:
         if now() >= call.deadline:  # the process was blocked
             raise not_sent_error(self.connection.address)
-        call.had_unknown_outcome |= call.idempotency == "idempotent"
-        self.connection.reconnect()
+        silent = call.connection or self.connection
+        silent.reconnect()
+        self.fail_over(silent)
         return await self.attempt(call.method, call.request, self._next_timeout(call))
 
     def _attempt_blocking[Request, Response](
@@ -356,6 +372,7 @@ class Calls:
             call.failures, call.pause = call.failures + 1, pause
             return True
         is_conclusive = is_outcome_unknown(error) or is_permanent_refusal(error, _conditions_of(call.request))
+        is_conclusive |= call.has_one_duplicate and is_recorded_rejection(error)
         if call.had_unknown_outcome and not is_conclusive:
             raise error_after_unknown_outcome(error) from error
         return False

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Literal
 
-from .._errors import HedgerowError
+from .._errors import HedgerowError, RejectedError
 
 Idempotency = Literal["read", "idempotent", "at_most_once"]
 """Whether a call is safe to repeat. An `at_most_once` call is repeated only after an attempt that had no effect."""
@@ -62,3 +62,12 @@ def is_permanent_refusal(error: HedgerowError, conditions: Mapping[str, str]) ->
 
 def error_after_unknown_outcome(last: HedgerowError) -> HedgerowError:
     return HedgerowError("outcome_unknown", f"an earlier attempt may have succeeded; {last.message}")
+
+
+def is_recorded_rejection(error: HedgerowError) -> bool:
+    """Whether the node stores this error as the result of a call with an id.
+
+    It stores no rejection with a `hedgerow.` code, such as for an unknown method, so another owner may have run the
+    first attempt.
+    """
+    return isinstance(error, RejectedError) and not error.rejection.code.startswith("hedgerow.")

@@ -10,7 +10,7 @@ import { seeds } from "../kit/seeds.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
-import { countLateCommits } from "./inbox-trial/checks.ts";
+import { countLateCommits } from "../kit/histories/inbox-checks.ts";
 import { DATABASE_FAULTS, type InboxFault, POD_FAULTS } from "./inbox-trial/faults.ts";
 import { InboxLoad } from "./inbox-trial/inbox-load.ts";
 import { InboxScene, type PodOptions, SERVICE_FILE } from "./inbox-trial/inbox-scene.ts";

@@ -8,7 +8,11 @@ import type { Pod, Service } from "../attach-trial/pod.ts";
 import { type Line, parseLine } from "../ledger-trial/checks.ts";
 import { PREFIX } from "../ledger-trial/drivers.ts";
 import { PodGroup } from "../state-trial/pod-group.ts";
-import { type InboxHistory, inboxViolations, type QueuedCall } from "./checks.ts";
+import {
+  type InboxHistory,
+  inboxViolations,
+  type QueuedCall,
+} from "../../kit/histories/inbox-checks.ts";
 import type { NodeChange } from "./control-node.ts";
 import { INBOX_FUNCTION, TEAM_ROLE, TEAM_SETUP, TeamDatabase } from "./team-database.ts";
 

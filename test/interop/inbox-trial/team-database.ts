@@ -1,6 +1,6 @@
 import { SQL } from "bun";
 import { PREFIX } from "../ledger-trial/drivers.ts";
-import type { QueuedCall } from "./checks.ts";
+import type { QueuedCall } from "../../kit/histories/inbox-checks.ts";
 
 export const INBOX_FUNCTION = "call_ledger";
 export const TEAM_ROLE = "team";

@@ -1,11 +1,12 @@
 // Actors on workers behind a balancer, with the workloads and checkers of states.test.ts, ledgers.test.ts and
-// troubled-alarms.test.ts. The simulated store has no inbox, so no call is queued.
+// troubled-alarms.test.ts, and with queued calls.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { expectFound } from "../control.ts";
 import { cleanRun, testSeeds } from "../seeds.ts";
 import { runLedgerSeedOnWorkers } from "../states/ledger-seed.ts";
 import { runTroubleSeedOnWorkers } from "../states/trouble-seed.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import * as brokenInbox from "../workers/broken-inbox-rules.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { WORKER_FAULT_KINDS } from "../workers/faults.ts";
 import { runRolloutSeed } from "../workers/rollout-seed.ts";
@@ -23,7 +24,7 @@ const troubles = (seed: number) => runTroubleSeedOnWorkers(seed).violations;
 const ledgers = (seed: number) => runLedgerSeedOnWorkers(seed).violations;
 
 testSeeds(
-  "steps on workers break no promise under faults, and leave nothing behind",
+  "steps and queued calls on workers break no promise under faults, and leave nothing behind",
   "workerSteps",
   { short: 0, long: 240 },
   steps,
@@ -52,13 +53,25 @@ test("equal seeds with workers give equal histories", () => {
   expect(hashOf(1)).toBe(hashOf(1));
 });
 
-test("six runs break no promise, and cover the faults of workers, replies, alarms and steps beside aborted ones", () => {
+test("six runs break no promise, and cover the faults of workers, replies, alarms, the ends of queued calls and steps beside aborted ones", () => {
   const runs = [2, 3, 4, 5, 6, 7].map((seed) => cleanRun("workerSteps", runWorkerSeed(seed)));
   const messages = runs.flatMap(({ history }) => history.messages);
   const alarms = runs.flatMap(({ history }) => history.runs.filter(({ message }) => !message));
   expect(messages.filter(({ outcome }) => outcome === "replied").length).toBeGreaterThan(400);
   expect(alarms.length).toBeGreaterThan(100);
   expect(runs.some(({ besideAborted }) => besideAborted > 0)).toBe(true);
+  const queued = runs.map((run) => run.queued);
+  expect(queued.reduce((sum, { done }) => sum + done, 0)).toBeGreaterThan(400);
+  const kinds = [
+    "rejected",
+    "discarded",
+    "rolledBack",
+    "repeated",
+    "late",
+    "crash",
+    "hang",
+  ] as const;
+  expect(kinds.filter((kind) => queued.every((counts) => counts[kind] === 0))).toEqual([]);
   const isSeen = (kind: string) => runs.some(({ faults }) => faults.has(kind));
   expect(WORKER_FAULT_KINDS.filter((kind) => !isSeen(kind))).toEqual([]);
 });
@@ -120,3 +133,55 @@ test.each([
   using _broken = breakRule();
   expectFound([seed], violationsOf, expected);
 });
+
+test.each([
+  [
+    "a call is deleted after its commit",
+    brokenInbox.deleteAfterCommit,
+    shortSteps,
+    3,
+    [/^51 survived its removal/],
+  ],
+  [
+    "a call is deleted before its commit",
+    brokenInbox.deleteBeforeCommit,
+    shortSteps,
+    3,
+    [/^51 lost/],
+  ],
+  [
+    "the next call passes a failed one",
+    brokenInbox.passFailedCalls,
+    shortSteps,
+    2,
+    [/^51 out of order/, /^51 began early/],
+  ],
+  [
+    "nodes see uncommitted calls",
+    brokenInbox.readUncommittedCalls,
+    shortSteps,
+    2,
+    [/^51 survived its rollback/, /^51 ran uncommitted/],
+  ],
+  [
+    "a call runs without its key's turn",
+    brokenInbox.runWithoutTurn,
+    shortSteps,
+    2,
+    [/^(41 overlap|18 no signal)/],
+  ],
+  [
+    "only the periodic sweep finds missed keys",
+    brokenInbox.omitRequestedSweeps,
+    shortSteps,
+    6,
+    [/^51 stalled/],
+  ],
+  ["owners ignore all sweeps", brokenInbox.ignoreSweeps, shortSteps, 6, [/^51 stuck/]],
+])(
+  "control of queued calls: if %s, the checkers find it",
+  (_, breakRule, violationsOf, seed, expected) => {
+    using _broken = breakRule();
+    expectFound([seed], violationsOf, ...expected);
+  },
+);

@@ -21,6 +21,8 @@ export const PLANNED_FAILURE = "a planned failure";
 /** Shorter than the longest work, so some attempts outlast it. */
 const ALARM_TIMEOUT_MS = 3_000;
 const ALARM_VERBS: readonly StepVerb[] = ["set", "set", "set", "write", "delete", "throw"];
+/** Milliseconds of a handler that hangs. They outlast the timeout of a queued call. */
+export const HANG_MS = 32_000;
 /** No step takes longer from the owner's reading of its clock to the handler, or back: two pauses and a commit. */
 const LONGEST_STEP_MS = 35_000;
 
@@ -28,7 +30,11 @@ const LONGEST_STEP_MS = 35_000;
 export interface Order {
   readonly id: string;
   readonly verb: StepVerb;
+  /** What the message's first handlers do. Troubles end with the faults. Default: none. */
+  readonly trouble?: { readonly kind: Trouble; readonly runs: number } | undefined;
 }
+
+export type Trouble = "throw" | "crash" | "hang";
 
 interface State {
   writer: string;
@@ -38,6 +44,8 @@ interface State {
 interface Host {
   readonly node: SimulatedNode;
   readonly machine: Machine;
+  /** Kills the handler's process. Only the trouble "crash" needs it. */
+  readonly crash?: () => void;
 }
 
 /** The handlers of all nodes and processes, with the log of their calls. They ignore their signals. */
@@ -66,13 +74,21 @@ export class LoggingHandlers {
       initial: { writer: "" },
       alarmTimeoutMs: ALARM_TIMEOUT_MS,
       onMessage: (state: State, data: Uint8Array, step: KeyStep<null>) => {
-        const { id, verb } = jsonOf(data) as Order;
-        return this.#run(host(), state, step, verb, id);
+        const order = jsonOf(data) as Order;
+        const trouble = this.#troubleOf(order);
+        const verb = trouble === "throw" ? trouble : order.verb;
+        return this.#run(host(), state, step, verb, order.id, trouble);
       },
       onAlarm: (state: State, step: KeyStep<null>) =>
         this.#run(host(), state, step, this.#alarmVerb(step.key)),
     };
     return stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+  }
+
+  #troubleOf({ id, trouble }: Order): Trouble | undefined {
+    if (trouble === undefined || this.phase === "settling") return undefined;
+    const earlier = this.#runs.filter(({ run }) => run.message === id);
+    return earlier.length < trouble.runs ? trouble.kind : undefined;
   }
 
   #alarmVerb(key: string): StepVerb {
@@ -81,11 +97,12 @@ export class LoggingHandlers {
   }
 
   async #run(
-    { node, machine }: Host,
+    { node, machine, crash }: Host,
     state: State,
     step: KeyStep<null>,
     verb: StepVerb,
     message?: string,
+    trouble?: Trouble,
   ): Promise<string> {
     const prng = this.#prng;
     const id = `run-${this.#runs.length}`;
@@ -98,6 +115,8 @@ export class LoggingHandlers {
     if (verb === "cancel") step.cancelAlarm();
     if (verb === "delete") step.delete();
     if (this.phase === "random" && prng.chance(0.5)) await sleep(machine, workMsOf(prng));
+    if (trouble === "crash") crash?.();
+    if (trouble === "crash" || trouble === "hang") await sleep(machine, HANG_MS);
     if (verb === "reject") throw new Rejected(REJECTION_CODE, id);
     if (verb === "throw") throw new Error(PLANNED_FAILURE);
     return id;

@@ -24,7 +24,8 @@ export class StateTable {
   trimmed = 0;
   readonly #versions = new Map<string, RowVersion[]>();
 
-  constructor({ database, scheduler }: SimulatedCluster) {
+  constructor(private readonly cluster: SimulatedCluster) {
+    const { database, scheduler } = cluster;
     database.observe({
       inserted: (rows) => this.#onInserted(rows.filter(isRecorded), scheduler.now),
       erased: (row) => {
@@ -55,12 +56,15 @@ export class StateTable {
     }
   }
 
-  #onTrimmed({ key, id }: StoredEntry, now: number): void {
+  #onTrimmed({ key, id, value }: StoredEntry, now: number): void {
     const versions = this.versionsOf(key);
     const index = versions.findIndex((version) => version.id === id);
     (versions[index] as RowVersion).trimmedAt = now;
     this.trimmed++;
     const replacedAt = versions[index + 1]?.at ?? Infinity;
+    // The last tombstone is erased after an hour, which passes at once if the database's clock jumps.
+    const hasJumped = this.cluster.databaseJumpedForwardAt >= (versions[index] as RowVersion).at;
+    if (value === "" && replacedAt === Infinity && hasJumped) return;
     if (now - replacedAt < KEPT_MS)
       this.violations.push(`43 trimmed early: ${key}: ${id} at ${now}, replaced at ${replacedAt}`);
   }

@@ -9,7 +9,7 @@ import { serverOf, WorkerStory } from "./worker-story.ts";
 
 interface Pending {
   timers: number;
-  steps: number;
+  readonly steps: Set<{ readonly key: string }>;
 }
 
 type IdleTimers = Readonly<Record<"leader" | "follower", number>>;
@@ -21,7 +21,7 @@ export class LeftoverChecker {
 
   /** The option `workersClock` of the cluster. Counts the timers, and the steps that the node's keys wait for. */
   readonly clockOf = (clock: Clock, core: Core): Clock => {
-    const pending = { timers: 0, steps: 0 };
+    const pending = { timers: 0, steps: new Set<{ key: string }>() };
     this.#pending.set(core, pending);
     queueMicrotask(() => countSteps(core, pending));
     return {
@@ -49,12 +49,20 @@ export class LeftoverChecker {
     };
   };
 
+  /** Whether a running node waits for the result of a step of this key. */
+  awaitsStep({ nodes }: SimulatedCluster, key: string): boolean {
+    const steps = nodes
+      .filter(isRunning)
+      .flatMap(({ core }) => [...(this.#pending.get(core)?.steps ?? [])]);
+    return steps.some((step) => step.key === key);
+  }
+
   /** Call it when no step should run, while the workers are still attached. */
   checkIdleWorkers(cluster: SimulatedCluster): string[] {
     return cluster.nodes.filter(isRunning).flatMap((node) => {
       const workers = serverOf(node).home.all().toArray();
       const counts = {
-        "steps of its keys": this.#pending.get(node.core)?.steps ?? 0,
+        "steps of its keys": this.#pending.get(node.core)?.steps.size ?? 0,
         "steps in its workers": sum(workers.map(({ open }) => open.steps)),
         slots: sum(workers.map(takenSlotsOf)),
         reservations: reservationsAt(cluster, node, workers),
@@ -99,8 +107,9 @@ function countSteps({ workers }: Core, pending: Pending): void {
   const { steps } = workers;
   const run = steps.run.bind(steps);
   steps.run = (...step) => {
-    pending.steps++;
-    return run(...step).finally(() => pending.steps--);
+    const entry = { key: step[1].key };
+    pending.steps.add(entry);
+    return run(...step).finally(() => pending.steps.delete(entry));
   };
 }
 

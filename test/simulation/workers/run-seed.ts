@@ -18,8 +18,16 @@ import { Tempo } from "../world/tempo.ts";
 import { injectWorkerFaults } from "./faults.ts";
 import { LeftoverChecker } from "./leftover-checker.ts";
 import { injectSingleFaults } from "./node-faults.ts";
+import {
+  countQueuedCalls,
+  type QueuedCounts,
+  queuedMessagesOf,
+  queuedViolations,
+} from "./queued-checks.ts";
+import { QueuedWorkload } from "./queued-workload.ts";
 import { shardTokensOf } from "./shard-tokens.ts";
 import type { SimulatedWorker } from "./simulated-worker.ts";
+import { StallChecker } from "./stall-checker.ts";
 import { WorkerFleet } from "./worker-fleet.ts";
 import { SHARDS } from "./worker-story.ts";
 
@@ -31,6 +39,8 @@ const STARTED_MS = 2_500;
 const RECOVERY_MS = 16_000;
 /** Mean pause of one caller in milliseconds. */
 const PAUSE_MS = 200;
+/** Maximum milliseconds until a worker that a handler has killed is replaced. */
+const RESTART_MS = 2_000;
 
 /**
  * "all": nodes, workers, the network and the database have faults at the same time. "workers": only workers and their links
@@ -46,6 +56,7 @@ export interface WorkerRun {
   readonly faults: ReadonlyMap<string, number>;
   /** Number of steps that began while their key's former step, which had had its signal, still ran. */
   readonly besideAborted: number;
+  readonly queued: QueuedCounts;
   readonly traceHash: string;
 }
 
@@ -53,29 +64,32 @@ export function faultMixOf(seed: number): FaultMix {
   return (["single", "all", "workers"] as const)[seed % 3] as FaultMix;
 }
 
-/** Runs keys with a state on three nodes and their workers: with faults, and then without. */
+/** Runs direct calls, queued calls and alarms of the same keys on three nodes and their workers: with faults, and then without. */
 export function runWorkerSeed(seed: number, faultsMs = 20_000): WorkerRun {
   const world = new WorkerWorld(seed);
-  const { cluster, fleet, workload, table, handlers, watchers, leftovers } = world;
+  const { cluster, fleet, workload, queue, table, handlers, watchers, leftovers } = world;
   const { scheduler } = cluster;
   const mix = faultMixOf(seed);
   scheduler.runUntil(STARTED_MS);
   const tokens = shardTokensOf(cluster, SHARDS);
   const untilMs = scheduler.now + faultsMs;
   workload.start(untilMs, PAUSE_MS);
+  queue.start(untilMs);
   const faults = world.injectFaults(mix, untilMs);
   scheduler.runUntil(untilMs);
 
-  world.recover();
+  const stalled = world.recover();
   const hasMoved = mix === "workers" && shardTokensOf(cluster, SHARDS) !== tokens;
   const last = new LastCalls(cluster);
   const unanswered = last.await(workload.sendToEach(last.core));
   last.ringAllAlarms();
   scheduler.runUntilDone(scheduler.now + RECOVERY_MS, () => watchers.behind().length === 0);
-  const { messages } = workload;
+  const messages = [...workload.messages, ...queuedMessagesOf(queue.calls)];
   const history = { ends: last.readEnds(), runs: handlers.runs, messages, commits: table.commits };
   const violations = [
     ...stepViolations(history),
+    ...queuedViolations(queue.calls, history),
+    ...stalled,
     ...fleet.overlaps.violations,
     ...(hasMoved ? ["a fault of a worker has moved a shard or the leadership"] : []),
     ...[table, watchers, workload, world.observer].flatMap((checker) => checker.violations),
@@ -90,6 +104,7 @@ export function runWorkerSeed(seed: number, faultsMs = 20_000): WorkerRun {
     ...{ seed, violations, history, traceHash: cluster.trace.hash },
     faults: new Map(faults.flatMap((counts) => [...counts])),
     besideAborted: fleet.overlaps.besideAborted,
+    queued: countQueuedCalls(queue.calls, history),
   };
 }
 
@@ -109,12 +124,14 @@ class WorkerWorld {
   readonly fleet: WorkerFleet;
   readonly table: StateTable;
   readonly workload: StepWorkload;
+  readonly queue: QueuedWorkload;
   readonly watchers: StateWatchers;
 
   constructor(seed: number) {
     const cluster = new SkewedCluster(seed, {
       ...{ nodes: 0, leaseMs: LEASE_MS, generations: true, drift: true, observer: this.observer },
       workers: () => true,
+      hasInbox: true,
       workersClock: this.leftovers.clockOf,
       configure: () => ({
         sharding: { shards: SHARDS, placement: "rendezvous" },
@@ -128,6 +145,7 @@ class WorkerWorld {
     this.handlers = new LoggingHandlers(cluster);
     this.table = new StateTable(cluster);
     this.workload = new StepWorkload(cluster);
+    this.queue = new QueuedWorkload(cluster);
     for (const number of [1, 2, 3]) cluster.add(`10.0.0.${number}:8080`);
     this.watchers = new StateWatchers(cluster, this.table);
     this.fleet = new WorkerFleet(cluster, (worker) => this.#stepsOf(worker));
@@ -151,18 +169,18 @@ class WorkerWorld {
     ];
   }
 
-  /** Ends the faults, and gives the cluster its time to recover. */
-  recover(): void {
-    const { scheduler } = this.cluster;
+  /** Ends the faults, and gives the cluster its time to recover and to run all queued calls. Returns the violations. */
+  recover(): string[] {
     this.cluster.heal();
     this.handlers.phase = "settling";
-    scheduler.runUntil(scheduler.now + RECOVERY_MS);
+    return new StallChecker(this.cluster, this.leftovers).drain(RECOVERY_MS);
   }
 
   /** The log of handlers needs the time of day of each step's owner. */
-  #stepsOf({ machine }: SimulatedWorker): KeyStateRunner {
+  #stepsOf(worker: SimulatedWorker): KeyStateRunner {
     let node: SimulatedNode;
-    const runner = this.handlers.runnerAt(() => ({ node, machine }));
+    const crash = () => this.fleet.crash(worker, this.cluster.prng.between(0, RESTART_MS));
+    const runner = this.handlers.runnerAt(() => ({ node, machine: worker.machine, crash }));
     const run = runner.run.bind(runner);
     runner.run = (request, context) => {
       node = this.#ownerOf(context as StepContext & MessageContext, request.data === null);

@@ -34,6 +34,12 @@ export class WorkerFleet {
     return worker;
   }
 
+  /** Kills a worker, and starts another after a pause. */
+  crash(worker: SimulatedWorker, pauseMs: number): void {
+    worker.crash();
+    this.cluster.scheduler.after(pauseMs, () => void this.start());
+  }
+
   scaleUpTo(count: number): void {
     while (this.running.length < count) this.start();
   }

@@ -8,6 +8,7 @@ import type { Clock } from "../../../src/runtime/runtime.ts";
 import { WorkerServer } from "../../../src/actors/workers/worker-server.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { Store } from "../../../src/store/ports.ts";
+import { InboxTable } from "./inbox-table.ts";
 import { Machine, MAX_DRIFT } from "./machine.ts";
 import { Network } from "./network.ts";
 import { PostgresLocks, withOwnAges } from "./postgres.ts";
@@ -46,6 +47,8 @@ export interface ClusterOptions {
   readonly postgres?: boolean | undefined;
   /** Whether writes name their generations, which makes late ones harmless. Default false. */
   readonly generations?: boolean | undefined;
+  /** Whether the database has queued calls. Default false. */
+  readonly hasInbox?: boolean | undefined;
   /** false: nodes without a store. Default true. */
   readonly stored?: boolean | undefined;
   /** Wraps the nodes' clocks, for controls. */
@@ -71,6 +74,8 @@ export class SimulatedCluster {
   /** The database's locks if it has PostgreSQL's rules. */
   readonly postgres: PostgresLocks | null;
   readonly databaseMachine: Machine;
+  /** The nodes read it only with `hasInbox`. Its clock never jumps. */
+  readonly inbox = new InboxTable({ now: () => this.scheduler.now });
   readonly nodes: SimulatedNode[] = [];
   /** Time of the last forward jump of the database's clock. */
   databaseJumpedForwardAt = -Infinity;
@@ -184,7 +189,8 @@ export class SimulatedCluster {
   #boot(address: string, machine: Machine): Booted {
     const { scheduler, storeFaults, trace } = this;
     const { store = (same) => same, clock = (same) => same, observer } = this.options;
-    const connected = this.database.connect();
+    const plain = this.database.connect();
+    const connected = this.options.hasInbox === true ? this.inbox.addTo(plain) : plain;
     const link = new StoreLink(
       store(this.postgres === null ? connected : withOwnAges(connected, clock(machine)), address),
       address,

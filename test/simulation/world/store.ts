@@ -1,6 +1,7 @@
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { timeLeft } from "../../../src/store/calls.ts";
+import type { InboxStore } from "../../../src/store/inbox-ports.ts";
 import { isUsersRow } from "../../../src/store/reserved-names.ts";
 import type {
   Commit,
@@ -82,7 +83,7 @@ export const NO_STORE_FAULTS: StoreFaults = {
   failsRenewal: () => false,
 };
 
-type WriterName = "own" | "users" | "log" | "semaphores";
+type WriterName = "own" | "users" | "log" | "semaphores" | "inbox";
 
 const writerOfLock = (name: string): WriterName => (isUsersRow(name) ? "users" : "own");
 
@@ -139,9 +140,26 @@ export class StoreLink {
     };
   }
 
+  #inbox(inbox: InboxStore): InboxStore {
+    const read = <T>(what: string, apply: () => Promise<T>) => this.#call(what, {}, apply);
+    const write = <T>(what: string, apply: () => Promise<T>) =>
+      this.#write("inbox", what, {}, apply);
+    return {
+      exists: (options) => this.#call("find the inbox", options, () => inbox.exists()),
+      poll: (...given) => read("poll the inbox", () => inbox.poll(...given)),
+      sweep: (...given) => read("sweep the inbox", () => inbox.sweep(...given)),
+      nextCalls: (...given) => read("read next calls", () => inbox.nextCalls(...given)),
+      read: (id) => read("read a call", () => inbox.read(id)),
+      update: (...given) => write("update a call", () => inbox.update(...given)),
+      remove: (id) => write("remove a call", () => inbox.remove(id)),
+      erase: (key, options) => this.#write("inbox", "erase calls", options, () => inbox.erase(key)),
+      removeRejected: (...given) => write("remove rejected", () => inbox.removeRejected(...given)),
+    };
+  }
+
   /** The database for the process. */
   store(): Store {
-    const { lock, settings, log, semaphores } = this.database;
+    const { lock, settings, log, semaphores, inbox } = this.database;
     const { acquireFree } = lock;
     const renewalError = (name: string, token: number): HedgerowError | null =>
       this.faults.failsRenewal(name, token)
@@ -213,6 +231,7 @@ export class StoreLink {
         change: (name, from, to, options) =>
           this.#write("own", "change a setting", options, () => settings.change(name, from, to)),
       },
+      inbox: inbox && this.#inbox(inbox),
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
         timeline: this.server === null ? undefined : this.#timeline,

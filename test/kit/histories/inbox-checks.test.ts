@@ -1,5 +1,10 @@
 import { expect, test } from "bun:test";
-import { countLateCommits, type InboxHistory, inboxViolations, type QueuedCall } from "./checks.ts";
+import {
+  countLateCommits,
+  type InboxHistory,
+  inboxViolations,
+  type QueuedCall,
+} from "./inbox-checks.ts";
 
 const first = { committedAt: 5 };
 /** `a` and `b` share a transaction, `c` overlaps it, and `d` follows both. `r` is rejected, and `x` rolled back. */

@@ -45,7 +45,7 @@ function problemOf({ key, label, verb }: QueuedCall, history: InboxHistory): str
 }
 
 /** Calls of transactions that overlap may run in either order. */
-function mustPrecede(first: QueuedCall, second: QueuedCall): boolean {
+export function mustPrecede(first: QueuedCall, second: QueuedCall): boolean {
   return first.transaction === second.transaction
     ? first.calledAt < second.calledAt
     : first.transaction.committedAt < second.calledAt;

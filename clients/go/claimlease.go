@@ -68,7 +68,7 @@ func (cl *claim) errAt(now time.Time) error {
 		}
 		cl.lose(reason)
 		if blocked > 0 {
-			// The user's logger must not run under the lock.
+			// No goroutine may wait for a record under the lock.
 			go cl.client.logger.Warn(cl.what+" is lost, since this process was blocked", "blocked", blocked, "error", context.Cause(cl.ctx))
 		}
 	}

@@ -48,7 +48,8 @@ type Config struct {
 	DisableSharedRequests bool
 	// Timeout of a call with all its attempts, if its context has no deadline. Default: 10 seconds.
 	Timeout time.Duration
-	// Logs the failures of tasks, jobs, mirrors and releases. Default: slog.Default().
+	// Logs the failures of tasks, jobs, mirrors and releases. Default: slog.Default(). Its handler runs on other
+	// goroutines, so it may be slow: the client waits up to 50 ms for a record, and Close a second for the rest.
 	Logger *slog.Logger
 	// Called when the client's ephemeral keys are lost: put them again. Called again until it returns nil.
 	OnEphemeralLost func(context.Context) error
@@ -66,8 +67,9 @@ type Client struct {
 	endpoints []*endpoint
 	current   atomic.Pointer[endpoint]
 	timeout   time.Duration
-	logger    *slog.Logger
-	worker    string // HOST/PID
+	log       *logQueue
+	logger    *slog.Logger // writes to log
+	worker    string       // HOST/PID
 	waiters   keyedMutex
 	updates   keyedMutex
 	pacer     updatePacer
@@ -125,7 +127,7 @@ func Connect(config Config) (*Client, error) {
 	host, _ := os.Hostname() // the name is only a label
 	c := &Client{
 		timeout:    cmp.Or(config.Timeout, defaultTimeout),
-		logger:     cmp.Or(config.Logger, slog.Default()),
+		log:        &logQueue{program: cmp.Or(config.Logger, slog.Default()).Handler(), wait: recordWait},
 		worker:     fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
 		renewer:    renewer{kinds: map[string]*claimKind{}},
 		readCalls:  make(callLimit, maxKeyCalls),
@@ -133,6 +135,7 @@ func Connect(config Config) (*Client, error) {
 		watchReads: watchReads{limit: make(callLimit, maxBatchCalls), lone: make(callLimit, maxLoneWatchReads)},
 		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
+	c.logger = c.log.logger()
 	c.recordsTimeout = cmp.Or(config.Timeout, spillTransferTimeout)
 	c.programWaits = newProgramWaits()
 	c.publisher = newPublisher(c)
@@ -213,8 +216,9 @@ func (c *Client) closeInOrder() {
 	c.releaseClaims()
 	c.calls.closeWithin(closeDrainTimeout)
 	c.finishClose()
-	c.background.closeWithin(closeDrainTimeout) // at once, unless the program's logger or transport blocks
+	c.background.closeWithin(closeDrainTimeout) // at once, unless the program's transport blocks
 	c.closeIdleConnections()
+	c.log.flush()
 }
 
 func (c *Client) closeIdleConnections() {

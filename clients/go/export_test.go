@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"log/slog"
 	"net/http"
 	"time"
 )
@@ -63,3 +64,17 @@ func (c *Client) UnreadBytes() int {
 
 // CurrentURL returns the address that the next call goes to.
 func (c *Client) CurrentURL() string { return c.current.Load().url }
+
+var defaultRecordWait = recordWait
+
+// Tests count records right after their cause, and a busy machine can delay a handler.
+func init() { recordWait = time.Minute }
+
+// UseDefaultRecordWait is for a test whose log handler blocks.
+func (c *Client) UseDefaultRecordWait() {
+	c.log.mu.Lock()
+	defer c.log.mu.Unlock()
+	c.log.wait = defaultRecordWait
+}
+
+func (c *Client) Logger() *slog.Logger { return c.logger }

@@ -2,9 +2,23 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from nodes import LONG, Node, connect
+from nodes import LONG, Node, connect, until
 
 import hedgerow
+from hedgerow._runtime import log_queue
+
+
+@pytest.fixture
+def caplog(caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch) -> pytest.LogCaptureFixture:
+    """Each reading first waits for the records that a client's loop has passed to the log's thread."""
+
+    def drained_handler(_: object) -> object:
+        until(lambda: not log_queue._records)
+        return handler.fget(caplog)
+
+    handler = vars(pytest.LogCaptureFixture)["handler"]
+    monkeypatch.setattr(pytest.LogCaptureFixture, "handler", property(drained_handler))
+    return caplog
 
 
 @pytest.fixture(autouse=True)

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
 import scripts
 import simulation
@@ -428,6 +429,8 @@ def snake_case(fields: Json) -> Json:
 simulation.install()
 simulate_signals()
 logging.getLogger("hedgerow").setLevel(logging.INFO)
+# A closing client would wait for the log's thread in simulated time, which passes before that thread runs.
+patch("hedgerow._runtime.log_queue._install_filters").start()
 if not USES_THREADS:
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, daemon=True).start()

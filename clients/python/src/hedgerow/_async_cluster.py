@@ -35,6 +35,7 @@ from ._messages.sender import start_leader_stream, start_member_stream, task_fee
 from ._retried_task import FailureCounts
 from ._runtime.callbacks import with_blocking_warning
 from ._runtime.fork import restart_after_fork
+from ._runtime.log_queue import drain_log
 from ._runtime.per_loop import PerLoop
 from ._runtime.program_waits import until_of
 from ._runtime.program_work import ProgramWork
@@ -47,11 +48,12 @@ from ._topics import topic_size_of
 from ._transport.broadcast import reply_reader
 from ._transport.call_with_id import call_id_of, send_call_with_id
 from ._transport.calls import Calls
-from ._transport.connection import Connection, File, Method, Token
+from ._transport.connection import Connection, File, Method
 from ._transport.pages import async_pages, history_request
 from ._transport.publisher import Publisher
 from ._transport.publisher_sequence import PublisherSequence
 from ._transport.service import Service
+from ._transport.token_source import Token
 from ._types import (
     Batch,
     Entry,
@@ -793,6 +795,7 @@ class AsyncCluster:
         await asyncio.gather(self._tasks.close(_TASK_STOP_TIMEOUT), self._support.close(_TASK_STOP_TIMEOUT))
         await self._claims.close()
         await self._calls.close()
+        await drain_log()
         if self._signalled is not None:
             remove_client(self._signalled)
 

@@ -22,6 +22,7 @@ from ._errors import CLIENT_CLOSED, ClaimLostError, StoppedError
 from ._log import logger
 from ._runtime.clock import now
 from ._runtime.fork import ForkGuard
+from ._runtime.log_queue import flush_log
 from ._runtime.threads import hide_in_greenlets, start_native_thread, work_starter
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
@@ -223,6 +224,7 @@ class _ProcessExit:
     def _force(self) -> NoReturn:
         """Ends the process with the status of a signal. Process 1 of a container would ignore the signal itself."""
         try:
+            flush_log(0)
             sys.stdout.flush()
         finally:
             os._exit(_interrupted_status)

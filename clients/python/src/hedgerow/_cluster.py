@@ -33,9 +33,10 @@ from ._runtime.threads import Latch, keep_hub_running, work_starter
 from ._spill.remote_store import find_store, open_store
 from ._spill.store import SpillStore
 from ._tasks import Background
-from ._transport.connection import File, Method, Token
+from ._transport.connection import File, Method
 from ._transport.pages import history_request, pages
 from ._transport.service import Service
+from ._transport.token_source import Token
 from ._types import (
     Batch,
     Entry,
@@ -82,7 +83,7 @@ def connect(
 
     Args:
         addresses: URLs of the nodes' HTTP listeners. When one fails, the client uses the next.
-        token: A token of the nodes' `--client-token-file`, or a quick function that returns it for each attempt.
+        token: A token of the nodes' `--client-token-file`, or a function that returns it for each attempt.
         timeout: Timeout of a call with all its attempts. Default: 10 seconds, and 30 for a batch of spill records.
         ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
         cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.

@@ -318,7 +318,7 @@ def message_of(error: BaseException) -> str:
     """The type and text of a program's error, as valid Unicode. It also survives a faulty `__str__`."""
     try:
         text = str(error)
-    except Exception:
+    except Exception, SystemExit:
         text = ""
     message = f"{type(error).__name__}: {text}" if text else type(error).__name__
     if isinstance(error, BaseExceptionGroup):  # its own text only counts its errors

@@ -10,9 +10,9 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 
-from ._errors import HedgerowError, message_of
+from ._errors import HedgerowError
 from ._log import logger
-from ._runtime.callbacks import Callback, is_interruption, log_failure
+from ._runtime.callbacks import Callback, is_interruption
 from ._runtime.program_waits import ProgramWaits
 from ._runtime.program_work import ProgramWork, running_job
 from ._runtime.signal import Signal
@@ -61,14 +61,14 @@ class Job:
         with ExitStack() as timers:
             timers.enter_context(self.waits.sparing_job(stop))
             self._start_timers(timers, run, stop, lost, stopping, given_up, own_end)
-            error = await job.error(given_up)
+            failure = await job.failure(given_up)
         # A job that has caused its own signal would do so in each attempt, and interrupted attempts have no limit.
         is_own_signal = own_end.is_set() and stop.reason is not None and stop.reason.code == "stopped"
-        if error is not None and is_own_signal and not self._is_closed_by_program:
-            log_failure(f"{what} failed", error)
-            return "failed", message_of(error)
-        if error is not None and not (stop.is_set() and is_interruption(error)):
-            log_failure(f"{what} failed", error)
+        if failure is not None and is_own_signal and not self._is_closed_by_program:
+            failure.log(f"{what} failed")
+            return "failed", failure.message
+        if failure is not None and not (stop.is_set() and is_interruption(failure.error)):
+            failure.log(f"{what} failed")
         if reason := given_up.reason or stop.reason:
             if reason.code == "claim_lost":
                 raise reason
@@ -79,7 +79,7 @@ class Job:
             log = logger.error if reason.code == "timeout" else logger.warning
             log("%s was stopped: %s", what, reason)
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
-        return ("ok", "") if error is None else ("failed", message_of(error))
+        return ("ok", "") if failure is None else ("failed", failure.message)
 
     @property
     def _is_closed_by_program(self) -> bool:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Literal
 
 from ._errors import HedgerowError
-from ._runtime.callbacks import Callback, is_interruption, log_failure
+from ._runtime.callbacks import Callback, is_interruption
 from ._runtime.clock import backoff, now
 from ._runtime.signal import Signal
 from ._tasks import pause
@@ -83,13 +83,13 @@ class RetriedTask:
         stop = Signal(lambda: held.reason, held.expiry_checks)
         held.add_listener(follow)  # it stays after a return, since the task may have started further work
         self._began_at, self._callback = now(), Callback(partial(self._task, stop), stop)
-        error = await self._callback.error()
+        failure = await self._callback.failure()
         was_held = not held.is_set()
-        if error is None or (not was_held and is_interruption(error)):
+        if failure is None or (not was_held and is_interruption(failure.error)):
             return False
         held.remove_listener(follow)
         stop.abort(HedgerowError("canceled", "the task has failed"))
-        log_failure(f"{self._what} failed{', and is called again' if was_held else ''}", error)
+        failure.log(f"{self._what} failed{', and is called again' if was_held else ''}")
         if now() - self._began_at >= _STABLE_AFTER:
             self._failures = self.pauses = 0
         self._failures += 1

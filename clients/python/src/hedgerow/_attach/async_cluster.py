@@ -19,8 +19,9 @@ from .._runtime.signal import Signal
 from .._states.key_state import KeyState
 from .._tasks import Background
 from .._transport.calls import Calls
-from .._transport.connection import Connection, File, Token
+from .._transport.connection import Connection, File
 from .._transport.service import Service
+from .._transport.token_source import Token
 from .._types import Fence, Member
 from .fences import refusing_none_fence
 from .grant import Grant

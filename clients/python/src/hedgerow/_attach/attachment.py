@@ -9,6 +9,7 @@ from typing import Any, Protocol
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import backoff, now
+from .._runtime.fatal_error import end_process_if_failed
 from .._runtime.signal import Signal
 from .._runtime.timers import sleep, time_limit
 from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
@@ -135,6 +136,7 @@ class Attachment:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
+        task.add_done_callback(end_process_if_failed)
         return task
 
     async def _keep_renewing(self) -> None:

@@ -23,8 +23,9 @@ from .._runtime.threads import has_greenlets
 from .._runtime.timers import Timer
 from .._states.key_state import KeyState
 from .._tasks import Background
-from .._transport.connection import Connection, File, Token
+from .._transport.connection import Connection, File
 from .._transport.service import Service
+from .._transport.token_source import Token
 from .._types import Member
 from .async_cluster import AsyncAttachedCluster, attach_wait_of, connection_to, given, lookup_request
 from .fences import refusing_none_fence

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import inspect
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -9,14 +10,15 @@ from typing import Any
 
 from opentelemetry import context, propagate
 
-from .._errors import HedgerowError, message_of
+from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
 from .._messages.handler import DeliveredStream
 from .._rejected import rejection_of
-from .._runtime.callbacks import is_interruption, log_failure
+from .._runtime.callbacks import is_interruption
 from .._runtime.clock import now
+from .._runtime.program_failure import ProgramFailure
 from .._runtime.signal import Signal
 from .._runtime.timers import Timer
 from .._states.step_runner import StepResult
@@ -73,6 +75,8 @@ class HandlerCall:
         self.cancel: Callable[[], object] | None = None
         """Cancels the handler. None until the call has its turn."""
         self._handler = handler
+        self._failure: ProgramFailure | None = None
+        """Set if `invoke` has raised."""
         self._on_lost = on_lost
         self._source = source = attachment.ended if grant is None else grant.lost
         self.lost = Signal(lambda: source.reason, source.expiry_checks)
@@ -117,7 +121,18 @@ class HandlerCall:
             self._timer = Timer(seconds, self.cancel)
 
     def invoke(self, lost: Any) -> object:
-        """Calls the handler, on its thread, unless the grant is lost or the call has waited too long."""
+        """Calls the handler on its thread. Reads its reply or error there too, which may run the program's code."""
+        try:
+            returned = self._call_handler(lost)
+            if returned is None or isinstance(returned, StepResult) or inspect.isawaitable(returned):
+                return returned
+            return self._reply_of(returned)
+        except BaseException as error:
+            self._failure = ProgramFailure(error)
+            raise
+
+    def _call_handler(self, lost: Any) -> object:
+        """Returns None without a call if the grant is lost, or the call has waited too long."""
         delivery, grant, timeout = self.delivery, self.grant, self.timeout
         if grant is not None and (now() >= self._start_by or self.lost.is_set()):
             return None
@@ -141,7 +156,7 @@ class HandlerCall:
         self.has_ended, self.cancel = True, None
         self._cancel_timer()
         self._source.remove_listener(self._follow_source)
-        outcome = self._outcome_of(reply, error)
+        outcome, self._failure = self._outcome_of(reply, error), None  # the error's stack refers to this call
         if isinstance(outcome, Failure) and self.attachment.node.is_worker:
             outcome = outcome._replace(was_interrupted=self._was_interrupted(error))
         self.attachment.results.add(self.delivery.number, outcome)
@@ -204,6 +219,8 @@ class HandlerCall:
         if not self.has_started:
             fails = isinstance(error, NoThreadError) and not self._is_attempt
             return Failure(f"{self._name} was not called, since {error}") if fails else Refusal()
+        if isinstance(returned, Reply | Failure):
+            return returned
         if error is None:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)
@@ -213,9 +230,10 @@ class HandlerCall:
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):
             return Failure(f"{self._name} was canceled: {reason.message}")
+        failure = self._failure or ProgramFailure(error)
         if reason is None or not (error is reason or is_interruption(error)):
-            log_failure(f"{self._name} failed", error)
-        return Failure(message_of(error)[:_MAX_FAILURE_LENGTH], has_exited=isinstance(error, SystemExit))
+            failure.log(f"{self._name} failed")
+        return Failure(failure.message[:_MAX_FAILURE_LENGTH], has_exited=isinstance(error, SystemExit))
 
     def _step_outcome_of(self, result: StepResult) -> Reply | Failure:
         """A handler may end half done at `lost`. The node cannot see that this process closes, or has lost a grant."""

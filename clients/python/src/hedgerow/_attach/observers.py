@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Callable
 from functools import partial
 
-from .._runtime.callbacks import Callback, log_failure
+from .._runtime.callbacks import Callback
 from .._runtime.signal import Signal
 from .._tasks import Background, BackgroundGroup
 
@@ -60,8 +60,8 @@ class Observers[Value]:
                         await observer.woken.wait()
                         continue
                     value, handled = observer.pending.popleft()
-                    if (error := await Callback(partial(function, value), stopping).error()) is not None:
-                        log_failure(f"{self._name} failed", error)
+                    if (failure := await Callback(partial(function, value), stopping).failure()) is not None:
+                        failure.log(f"{self._name} failed")
                     handled.set_result(None)
         finally:
             self._observers.remove(observer)

@@ -12,6 +12,8 @@ from .._log import logger
 from .._retried_task import FailureCounts
 from .._runtime.callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
 from .._runtime.clock import backoff, now
+from .._runtime.fatal_error import end_process_if_failed
+from .._runtime.log_queue import protect_loop
 from .._runtime.signal import Signal
 from .._runtime.timers import sleep
 from .._tasks import Background, BackgroundGroup
@@ -122,6 +124,7 @@ class AttachedProcess:
         """Waits for the first attachment, or attaches in the background. Deliveries await `start_handlers`."""
         self._closed.raise_if_set()
         if self._attaching is None:
+            protect_loop(asyncio.get_running_loop())
             self._attaching = asyncio.create_task(self._keep_attached())
             if (on_gap := self._on_gap) is not None:
                 self._gap_observers.add(lambda _: on_gap())
@@ -147,6 +150,9 @@ class AttachedProcess:
             raise HedgerowError("unavailable", silence if last is None else last.message) from last
 
     def start_handlers(self) -> None:
+        """Called when `attach` has returned, so no caller would get an unexpected error of the loop."""
+        if self._attaching is not None and not self._may_handle.is_set():
+            self._attaching.add_done_callback(end_process_if_failed)
         self._may_handle.set()
 
     def expect_unstoppable_steps(self) -> None:

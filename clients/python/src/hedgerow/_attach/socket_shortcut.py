@@ -1,6 +1,7 @@
 """Carries deliveries and results over the loop's own sockets, which saves the transport's several thread switches."""
 
 import asyncio
+import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -41,7 +42,8 @@ class SocketShortcut:
         if self._is_usable:
             with suppress(*_SOCKET_ERRORS):
                 async with time_limit(timeout):
-                    return await self._post(self._encode("FinishDeliveries", "application/proto", request.to_binary()))
+                    encoded = await self._encode("FinishDeliveries", "application/proto", request.to_binary())
+                    return await self._post(encoded)
         return False
 
     async def watch(
@@ -80,8 +82,9 @@ class SocketShortcut:
         while self._idle:
             self._idle.pop()[1].close()
 
-    def _encode(self, method: str, content_type: str, body: bytes) -> bytes:
-        headers = "".join(f"{name}: {value}\r\n" for name, value in self._connection.headers().items())
+    async def _encode(self, method: str, content_type: str, body: bytes) -> bytes:
+        fields = await self._connection.read_headers(math.inf)  # each caller has a time limit
+        headers = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         head = (
             f"POST {self._url.path}/hedgerow.v1.HedgerowService/{method} HTTP/1.1\r\nhost: {self._url.netloc}\r\n"
             f"content-type: {content_type}\r\nconnect-protocol-version: 1\r\n"
@@ -105,7 +108,7 @@ class SocketShortcut:
                 writer.transport.abort()
 
     async def _open_stream(self, request: pb.WatchAttachmentRequest) -> tuple[_Read, asyncio.StreamWriter] | None:
-        encoded = self._encode("WatchAttachment", STREAM_TYPE, envelope_of(request.to_binary()))
+        encoded = await self._encode("WatchAttachment", STREAM_TYPE, envelope_of(request.to_binary()))
         with suppress(*_SOCKET_ERRORS), ExitStack() as failure:
             reader, writer = await asyncio.open_connection(self._host, self._port)
             failure.callback(writer.transport.abort)

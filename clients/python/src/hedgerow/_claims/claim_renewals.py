@@ -50,7 +50,7 @@ async def _renew_claims(claims: list[ClaimRenewal], connection: Connection, time
 async def _call(connection: Connection, request: bytes, timeout: float) -> pb.RenewClaimsResponse | None:
     """Makes one attempt, past all queues. Returns None if the address does not serve the call or its batch."""
     finished, refused = asyncio.get_running_loop().create_future(), asyncio.Event()
-    call = WaitingCall("RenewClaims", request, connection.headers(), {}, timeout, False, finished)
+    call = WaitingCall("RenewClaims", request, await connection.read_headers(timeout), {}, timeout, False, finished)
     batch = BatchRequest(connection.service(), "BatchClaims", [call], refused.set)
     try:
         await finished

@@ -5,6 +5,7 @@ import math
 from dataclasses import dataclass, field
 
 from .._runtime.clock import now
+from .._runtime.log_queue import protect_loop
 from .._transport.calls import Calls
 from .claim import Claim
 from .renewal_group import RenewalGroup, RenewalRequest
@@ -34,7 +35,9 @@ class Renewer:
     def add(self, claim: Claim) -> None:
         """Renews the claim until `remove` is called."""
         key = (asyncio.get_running_loop(), claim.grant.kind)  # a program may use one client on several loops
-        kind = self._kinds.get(key) or self._kinds.setdefault(key, ClaimKind(key))
+        if (kind := self._kinds.get(key)) is None:
+            protect_loop(key[0])
+            kind = self._kinds.setdefault(key, ClaimKind(key))
         kind.count += 1
         self._join(claim, kind)
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from .._errors import HedgerowError, closed_error
 from .._log import logger
+from .program_failure import ProgramFailure
 from .signal import Signal, interrupted_by, signals_set_by
 from .timers import wait_all
 
@@ -105,8 +106,8 @@ class Callback:
     def is_running(self) -> bool:
         return not self._task.done()
 
-    async def error(self, given_up: Signal | None = None) -> BaseException | None:
-        """Waits for the function's end, and returns its error. `given_up` ends the wait after the cancellation."""
+    async def failure(self, given_up: Signal | None = None) -> ProgramFailure | None:
+        """Waits for the function's end, and returns its failure. `given_up` ends the wait after the cancellation."""
         try:
             with suppress(HedgerowError):  # the stop
                 async with interrupted_by(self._stop):
@@ -121,21 +122,18 @@ class Callback:
                     await asyncio.wait([self._task])
         return None if self.is_running or self._task.cancelled() else self._task.result()
 
-    async def _call(self, function: Callable[[], object]) -> BaseException | None:
+    async def _call(self, function: Callable[[], object]) -> ProgramFailure | None:
         try:
             if not self._stop.is_set() and inspect.isawaitable(result := function()):
                 await result
         except KeyboardInterrupt, SystemExit:  # they end the loop, as in any task of asyncio
             raise
+        except ProgramFailure as failure:
+            return failure
         except BaseException as error:
-            return None if isinstance(error, asyncio.CancelledError) and self._stop.is_set() else error
+            return None if isinstance(error, asyncio.CancelledError) and self._stop.is_set() else ProgramFailure(error)
         return None
 
 
 def is_interruption(error: BaseException) -> bool:
     return isinstance(error, HedgerowError) and error.code in _INTERRUPTION_CODES
-
-
-def log_failure(message: str, error: BaseException) -> None:
-    """Logs the stack too. `exc_info=error` would omit it for an error that is false, such as an empty list."""
-    logger.error("%s", message, exc_info=(type(error), error, error.__traceback__))

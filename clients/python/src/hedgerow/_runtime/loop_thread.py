@@ -8,16 +8,27 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from queue import SimpleQueue
 from typing import Any
+from weakref import WeakSet
 
 from .._arguments import check_callable
 from .._errors import HedgerowError, closed_error, message_of
+from .fatal_error import end_process
 from .fork import ForkGuard, is_forked
+from .log_queue import protect_loop
 from .program_exit import ends_program
+from .program_failure import ProgramFailure
 from .program_work import running_job
 from .threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
 _MAX_POLLS_PER_SECOND = 100
 """Of all threads that wait for one client, such as those of a thousand idle streams."""
+
+_own_loops = WeakSet[asyncio.AbstractEventLoop]()
+
+
+def is_on_loop_thread() -> bool:
+    """Whether the caller runs on the loop of a `LoopThread`, and not on a loop of the program."""
+    return (loop := asyncio._get_running_loop()) is not None and loop in _own_loops
 
 
 def _poll_interval(waits: int) -> float:
@@ -151,7 +162,9 @@ class LoopThread:
         try:
             self._fork_guard.check()
             if self._is_own_thread():
-                raise RuntimeError("a token function or log handler has called the client: call it on another thread")
+                raise RuntimeError(
+                    "the client was called on its own loop, as by a finalizer: call it on another thread"
+                )
             if self._loop is not None:
                 return self._loop
             with self._lock:
@@ -169,10 +182,15 @@ class LoopThread:
             except Exception as error:
                 created.put(error)
                 return
+            _own_loops.add(loop)
+            protect_loop(loop)
             created.put(loop)
             try:
                 with asyncio.Runner(loop_factory=lambda: loop) as runner:
-                    runner.run(self._stopped.wait())
+                    try:
+                        runner.run(self._stopped.wait())
+                    except BaseException as error:  # before the runner cancels the tasks, and waits for them
+                        end_process(error)
             finally:
                 for latch in (self._ended, *self._waits.copy()):
                     latch.set()
@@ -193,8 +211,11 @@ def check_blocking(**arguments: object) -> None:
 
 
 async def call_in_thread(start: Callable[[Callable[[], None]], object], function: Callable[[], object]) -> None:
-    """Runs a function with a `work_starter`. Threads cannot be canceled, so the first cancellation waits for it."""
-    result = concurrent.futures.Future[BaseException | None]()  # as its exception, a TimeoutError would lose its stack
+    """Runs a function with a `work_starter`. Threads cannot be canceled, so the first cancellation waits for it.
+
+    Raises the function's error as a `ProgramFailure`.
+    """
+    result = concurrent.futures.Future[ProgramFailure | None]()
     job = running_job.get()
 
     def call() -> None:
@@ -204,7 +225,7 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
                 returned.close()
                 raise TypeError("the function returned a coroutine: use hedgerow.connect_async()")
         except BaseException as error:
-            result.set_result(error)
+            result.set_result(ProgramFailure(_as_exception(error)))
             if has_greenlets() and ends_program(error):
                 raise
         else:
@@ -215,10 +236,14 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
     ended = asyncio.wrap_future(result)
     with suppress(asyncio.CancelledError):
         await asyncio.wait([ended])
-    error = await ended
-    if error is None:
-        return
+    if (failure := await ended) is not None:
+        raise failure
+
+
+def _as_exception(error: BaseException) -> Exception:
+    """On a thread, `SystemExit` and the like only fail the function."""
     if isinstance(error, Exception) and not isinstance(error, StopIteration):
-        raise error
-    # A coroutine cannot raise StopIteration, and the others would cancel the task or end the client's loop.
-    raise RuntimeError(f"the function raised {message_of(error)}") from error
+        return error
+    substitute = RuntimeError(f"the function raised {message_of(error)}")
+    substitute.__cause__ = error
+    return substitute

@@ -13,8 +13,7 @@ from urllib.parse import urlsplit
 
 import pyqwest
 
-from .._arguments import check_type
-from .._errors import HedgerowError, message_of
+from .._errors import HedgerowError
 from .._runtime.clock import now
 from .._runtime.fork import ForkGuard, is_forked
 from .._runtime.signal import Signal, interrupted_by
@@ -24,11 +23,11 @@ from .limited_method import LimitedMethod
 from .service import Service
 from .shared_requests import SharedRequests
 from .socket_client import check_no_proxy
+from .token_source import Token, TokenSource
 from .waiting_call import grace_of
 from .wire_errors import connection_error, stream_errors
 
 File = str | os.PathLike[str]
-Token = str | Callable[[], str | None] | None
 
 STREAM_IDLE_TIMEOUT = 12
 """Seconds without a message after which a stream counts as broken. Heartbeats come every 8."""
@@ -67,8 +66,7 @@ class Connection:
         self.address = address.rstrip("/")
         self.on_stopping: Callable[[], None] = lambda: None
         """Called when a response announces the node's stop. It must be set before the first call."""
-        self._token = token
-        self._fixed_headers = {} if callable(token) else _headers_of(token)
+        self.token = TokenSource(token)
         self._attachment_headers: dict[str, str] = {}
         self.shares_requests = share_requests
         ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
@@ -112,7 +110,13 @@ class Connection:
         given_headers: Mapping[str, str] | None,
     ) -> Response:
         """Makes one attempt on the running loop. `closed` interrupts it."""
-        service, headers = self.service(), self.headers() if given_headers is None else given_headers
+        service = self.service()
+        if given_headers is None and self.token.needs_thread:
+            deadline = now() + timeout
+            async with interrupted_by(closed):
+                given_headers = await self.read_headers(timeout)
+            timeout = max(0.001, deadline - now())
+        headers = self.headers() if given_headers is None else given_headers
 
         async def send_alone(timeout: float) -> Response:
             try:
@@ -166,8 +170,8 @@ class Connection:
         idle_timeout: float = STREAM_IDLE_TIMEOUT,
     ) -> AsyncGenerator[Response]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
-        responses = method(self.service(), request, headers=self.headers(), timeout_ms=None)
         timeout = first_timeout or idle_timeout
+        responses = method(self.service(), request, headers=await self.read_headers(timeout), timeout_ms=None)
         try:
             while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
                 timeout = idle_timeout
@@ -212,16 +216,15 @@ class Connection:
         return self._shared if self._shared.loop is loop else None
 
     def headers(self) -> Mapping[str, str]:
-        headers = self._token_headers()
-        return {**headers, **self._attachment_headers} if self._attachment_headers else headers
+        """Calls the token function on this thread. Where `token.needs_thread`, use `read_headers`."""
+        return self._with_attachment(self.token.read())
 
-    def _token_headers(self) -> Mapping[str, str]:
-        if not callable(self._token):
-            return self._fixed_headers
-        try:
-            return _headers_of(self._token())
-        except Exception as error:  # renewals and background work retry only after a HedgerowError
-            raise HedgerowError("unauthenticated", f"the token function failed: {message_of(error)}") from error
+    async def read_headers(self, timeout: float) -> Mapping[str, str]:
+        token = self.token
+        return self._with_attachment(await token.read_on_thread(timeout) if token.needs_thread else token.read())
+
+    def _with_attachment(self, headers: Mapping[str, str]) -> Mapping[str, str]:
+        return {**headers, **self._attachment_headers} if self._attachment_headers else headers
 
     async def _await_stream[Response](self, step: Awaitable[Response], timeout: float) -> Response:
         try:
@@ -241,15 +244,6 @@ def _pem_of(name: str, file: File | None, kind: str) -> bytes | None:
     if pem is not None and f"{kind}-----".encode() not in pem:
         raise ValueError(f"{name} has no {kind.lower()}: pass the path of a PEM file")
     return pem
-
-
-def _headers_of(token: str | None) -> dict[str, str]:
-    if token is None:
-        return {}
-    check_type(str, token=token)
-    if not re.fullmatch(r"[!-~]+", token.strip()):
-        raise ValueError("token is empty, or has spaces or non-ASCII characters: pass only the text after rw or ro")
-    return {"authorization": f"Bearer {token.strip()}"}
 
 
 def _host_of(address: str) -> str:

@@ -10,6 +10,7 @@ from functools import partial
 from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
+from .._runtime.signal import interrupted_by
 from .._runtime.timers import Timer, sleep
 from .._topics import check_message_size, topic_size_of
 from .._watches.stream_kinds import MESSAGE_OVERHEAD
@@ -68,18 +69,26 @@ class Publisher:
         self._sequence = sequence
         self._queued: OrderedDict[_Publication, None] = OrderedDict()
         self._queued_bytes = 0
+        self._token_turn = asyncio.Lock()
+        """Keeps the order of the messages while threads call the token function."""
         self._in_flight: list[_Publication] = []
         self._sending: asyncio.Task[None] | None = None
 
     async def publish(self, topic: str, data: bytes, timeout: float) -> None:
         size = topic_size_of(topic) + len(data) + MESSAGE_OVERHEAD
         check_message_size(data)
+        deadline = now() + timeout
         self._calls.closed.raise_if_set()
+        if (connection := self._calls.connection).token.needs_thread:
+            async with interrupted_by(self._calls.closed), self._token_turn:
+                headers = await connection.read_headers(deadline - now())
+        else:
+            headers = connection.headers()
         if self._queued_bytes + size > _MAX_QUEUED_BYTES:
             problem = f"the queue of this client's messages is full, at {_MAX_QUEUED_BYTES} bytes"
             raise HedgerowError("overloaded", f"{problem}: see `hedgerow doctor`, or publish less at once")
-        message, headers = pb.TopicMessage(topic=topic, data=data), self._calls.connection.headers()
-        call = _Publication(message, size, headers, now() + timeout, asyncio.get_running_loop().create_future())
+        message = pb.TopicMessage(topic=topic, data=data)
+        call = _Publication(message, size, headers, deadline, asyncio.get_running_loop().create_future())
         self._enqueue(call)
         if self._sending is None:
             # In an empty context, the requests join no caller's trace.

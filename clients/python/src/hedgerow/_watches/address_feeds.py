@@ -1,6 +1,7 @@
 """Decides whether the watches of one address travel in a feed."""
 
 import math
+from collections.abc import Mapping
 
 from .._errors import HedgerowError
 from .._log import logger
@@ -36,9 +37,8 @@ class AddressFeeds:
     def is_refused(self) -> bool:
         return now() < self._refused_until
 
-    def open_feed(self, *, is_subscription: bool) -> Feed:
-        """Returns the feed of the current token, which it opens if necessary. The caller must add an item."""
-        headers = self._connection.headers()
+    def open_feed(self, headers: Mapping[str, str], *, is_subscription: bool) -> Feed:
+        """Returns the feed of the headers' token, which it opens if necessary. The caller must add an item."""
         token = headers.get("authorization")
         if is_subscription and token in self._avoided:
             return self._avoided[token]

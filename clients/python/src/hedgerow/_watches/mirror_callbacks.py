@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
-from .._errors import HedgerowError, closed_error, message_of
-from .._runtime.callbacks import Callback, is_interruption, log_failure, with_blocking_warning
+from .._errors import HedgerowError, closed_error
+from .._runtime.callbacks import Callback, is_interruption, with_blocking_warning
 from .._runtime.clock import backoff
 from .._runtime.signal import Signal, interrupted_by
 from .._runtime.timers import sleep
@@ -83,19 +83,19 @@ class MirrorCallbacks:
         stop, failures = self._cancels_on_change, 0
         while self._changes and not self._is_muted and not stop.is_set():
             changes, self._changes = self._changes, {}
-            error = await Callback(partial(on_change, list(changes.values())), stop).error()
-            if error is None:
+            failure = await Callback(partial(on_change, list(changes.values())), stop).failure()
+            if failure is None:
                 self._failed_keys.clear()
                 failures = 0
-            elif not (stop.is_set() and is_interruption(error)):
+            elif not (stop.is_set() and is_interruption(failure.error)):
                 newer, self._changes = self._changes, changes
                 self._failed_keys.update(changes)
                 self._merge(newer.values())
                 problem = f"on_change of {self._what} failed"
-                log_failure(problem, error)
-                failure = HedgerowError("handler_failed", f"{problem}: {message_of(error)}")
-                failure.__cause__ = error
-                self.report(failure)
+                failure.log(problem)
+                error = HedgerowError("handler_failed", f"{problem}: {failure.message}")
+                error.__cause__ = failure.error
+                self.report(error)
                 with suppress(HedgerowError):  # the mirror has ended
                     async with interrupted_by(stop):
                         await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
@@ -103,9 +103,9 @@ class MirrorCallbacks:
 
     async def _deliver_errors(self, on_error: OnError) -> None:
         while self._errors and not self._is_muted:
-            error = await Callback(partial(on_error, self._errors.popleft()), self._cancels_on_error).error()
-            if error is not None:
-                log_failure(f"on_error of {self._what} failed", error)
+            failure = await Callback(partial(on_error, self._errors.popleft()), self._cancels_on_error).failure()
+            if failure is not None:
+                failure.log(f"on_error of {self._what} failed")
 
 
 def _is_running(task: asyncio.Task[None] | None) -> bool:

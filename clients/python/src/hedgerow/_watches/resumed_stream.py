@@ -10,6 +10,7 @@ from .._runtime.clock import now
 from .._transport.calls import LONGEST_PAUSE
 from .._transport.connection import Connection
 from .._transport.retry_rules import as_outage, is_transient
+from .pending_headers import PendingHeaders
 from .stream_attempt import REOPEN, Pause, StreamAttempt, StreamEnd, fail_streams
 from .stream_kinds import StreamKind
 from .streams import Streams
@@ -50,6 +51,8 @@ class ResumedStream[Response, Item](ABC):
         self._paused: asyncio.Future[None] | None = None
         self._next_connection: Connection | None = None
         """None: the client's current address."""
+        self._headers: PendingHeaders | None = None
+        """The headers of the next stream, if its token needs a thread."""
 
     @abstractmethod
     def take(self) -> Item | None:
@@ -66,14 +69,16 @@ class ResumedStream[Response, Item](ABC):
     def wait(self) -> Awaitable[None]:
         if self._attempt is not None:
             return self._attempt.wait()
-        assert self._pause is not None
-        self._paused = self._pause.wait(self.streams.pacer)
+        awaited = self._headers or self._pause
+        assert awaited is not None
+        self._paused = awaited.wait(self.streams.pacer)
         return self._paused
 
     def suspend(self) -> None:
         """Ends the present stream, and any `wait`. Another `take` continues at the position."""
         if self._paused is not None:
             self.streams.pacer.wake(self._paused)
+        self._headers = None
         if self._attempt is not None:
             self._attempt.abort(REOPEN)
             self._forget_attempt(self._attempt)
@@ -99,6 +104,10 @@ class ResumedStream[Response, Item](ABC):
                 if self._pause is not None and not self._pause.is_over:
                     return None
                 connection = self._next_connection or self.streams.calls.connection
+                if connection.token.needs_thread and not self.streams.calls.closed.is_aborted:
+                    self._headers = self._headers or PendingHeaders(self.streams.calls, connection)
+                    if not self._headers.is_done:
+                        return None
                 try:
                     attempt = self._attempt = self._open(connection)
                 except HedgerowError as error:  # as of the token function
@@ -124,7 +133,9 @@ class ResumedStream[Response, Item](ABC):
             self._give_up_at = now() + self.streams.calls.timeout
         self._has_responded, self._pause, self._paused, self._next_connection = False, None, None, None
         self._opened_at = now()
-        return self.streams.open(connection, self._kind, self._begin_stream(), self._first_timeout())
+        pending, self._headers = self._headers, None
+        headers = None if pending is None else pending.result()
+        return self.streams.open(connection, self._kind, self._begin_stream(), self._first_timeout(), headers)
 
     def _forget_attempt(self, attempt: StreamAttempt[Response]) -> None:
         self._attempt = None

@@ -1,6 +1,7 @@
 """What the watches, mirrors and subscriptions of a client share."""
 
 import asyncio
+from collections.abc import Mapping
 from typing import Any
 
 from .._log import logger
@@ -33,15 +34,25 @@ class Streams:
         self._warned: set[str] = set()
 
     def open[Response](
-        self, connection: Connection, kind: StreamKind[Response], request: Any, first_timeout: float | None
+        self,
+        connection: Connection,
+        kind: StreamKind[Response],
+        request: Any,
+        first_timeout: float | None,
+        headers: Mapping[str, str] | None,
     ) -> StreamAttempt[Response]:
-        """Starts one stream, in a feed if possible. `first_timeout` limits the wait for its first response."""
+        """Starts one stream, in a feed if possible. `first_timeout` limits the wait for its first response.
+
+        The caller must read the `headers` if the token needs a thread.
+        """
         self.calls.closed.raise_if_set()
         if connection not in self._feeds:
             self._feeds[connection] = AddressFeeds(self.calls, connection, self.pacer, self._unread)
         feeds, size = self._feeds[connection], len(encode(request))
         if connection.shares_requests and not feeds.is_refused and size <= _MAX_ITEM_BYTES:
-            return feeds.open_feed(is_subscription=kind.field == "topic").add(kind, request, size, first_timeout)
+            headers = connection.headers() if headers is None else headers
+            feed = feeds.open_feed(headers, is_subscription=kind.field == "topic")
+            return feed.add(kind, request, size, first_timeout)
         return SingleStream(self.calls, connection, self.pacer, kind, request, first_timeout)
 
     def warn_once(self, code: str, message: str, *arguments: object) -> None:

@@ -2,7 +2,9 @@
 
 from django.apps import AppConfig
 
+from .._runtime import helper_threads
 from .._transport import wire_errors
+from ._request import as_request
 from ._settings import read_settings
 
 
@@ -13,3 +15,4 @@ class HedgerowConfig(AppConfig):
     def ready(self) -> None:
         read_settings()  # a wrong setting fails the start, not the first request
         wire_errors.dev_command = "manage.py hedgerow dev"
+        helper_threads.program_context = as_request

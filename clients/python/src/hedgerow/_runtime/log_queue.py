@@ -1,0 +1,113 @@
+"""Moves log records from a client's loop to a thread, since a handler may send a mail, use Django's ORM, or raise."""
+
+import asyncio
+import atexit
+import contextvars
+import logging
+import os
+import sys
+import time
+import traceback
+from collections import deque
+from contextlib import suppress
+from weakref import WeakSet
+
+from .._log import logger
+from . import helper_threads
+from .timers import sleep
+
+_MAX_RECORDS = 2_000
+"""Maximum waiting records. One with an error keeps the variables of its stack in memory."""
+_CLOSE_TIMEOUT = 2
+"""Seconds that a closing client waits for the handlers. The records stay in the queue after that."""
+_EXIT_TIMEOUT = 10
+"""Seconds that the end of the program waits for the handlers. The remaining records then go to stderr."""
+_POLL_INTERVAL = 0.005
+_LOGGERS = ("hedgerow", "asyncio", "pyqwest", "pyqwest.access", "py.warnings")
+"""The loggers that are used on a client's loop, beside those of OpenTelemetry's modules."""
+
+_protected_loops = WeakSet[asyncio.AbstractEventLoop]()
+_thread = helper_threads.HelperThreads("hedgerow-log", limit=1)
+_records: deque[tuple[logging.LogRecord, contextvars.Context]] = deque()
+"""A record leaves when its handlers have returned."""
+_dropped = 0
+
+
+def protect_loop(loop: asyncio.AbstractEventLoop) -> None:
+    """From now on, no handler, filter or formatter gets the records of the client and its libraries on this loop."""
+    if loop not in _protected_loops:
+        _install_filters()
+        _protected_loops.add(loop)
+
+
+async def drain_log() -> None:
+    """Waits for the handlers of the waiting records, for a limited time."""
+    for _ in range(round(_CLOSE_TIMEOUT / _POLL_INTERVAL)):
+        if not _records:
+            return
+        await sleep(_POLL_INTERVAL)
+
+
+def flush_log(timeout: float = _EXIT_TIMEOUT) -> None:
+    """For the end of the process. Prints the records that the handlers have not finished within the timeout."""
+    for _ in range(round(timeout / _POLL_INTERVAL)):
+        if not _records:
+            return
+        time.sleep(_POLL_INTERVAL)
+    with suppress(IndexError):  # no record is left
+        while True:
+            _print(_records.popleft()[0])
+
+
+def _install_filters() -> None:
+    """A logger's filters do not see the records of its children, so each logger gets one, before the program's."""
+    known = logging.root.manager.loggerDict.copy()
+    tracing = [name for name in known if name.startswith("opentelemetry.") and isinstance(known[name], logging.Logger)]
+    for each in map(logging.getLogger, (*_LOGGERS, *tracing)):
+        if _pass_or_enqueue not in each.filters:
+            each.filters.insert(0, _pass_or_enqueue)
+
+
+def _pass_or_enqueue(record: logging.LogRecord) -> bool:
+    global _dropped
+    if (loop := asyncio._get_running_loop()) is None or loop not in _protected_loops:
+        return True
+    if len(_records) < _MAX_RECORDS:
+        _records.append((record, contextvars.copy_context()))
+        _thread.submit(_handle_next)
+    else:
+        _dropped += 1
+    return False
+
+
+def _handle_next() -> None:
+    """The warning about dropped records comes first, or it would wait for the end of the overload."""
+    global _dropped
+    if count := _dropped:
+        _dropped -= count
+        text = "%d log records were dropped, since the log's handlers are too slow: put them behind a QueueHandler"
+        _handle(logging.LogRecord(logger.name, logging.WARNING, __file__, 0, text, (count,), None))
+    with suppress(IndexError):  # `flush_log` has taken the record
+        record, context = _records[0]
+        context.run(_handle, record)
+        _records.popleft()
+
+
+def _handle(record: logging.LogRecord) -> None:
+    try:
+        with helper_threads.program_context():
+            logging.getLogger(record.name).handle(record)
+    except BaseException:
+        _print(record)
+        with suppress(BaseException):
+            sys.stderr.write(f"hedgerow: a log handler has failed at that record:\n{traceback.format_exc()}")
+
+
+def _print(record: logging.LogRecord) -> None:
+    with suppress(BaseException):  # stderr may be closed, and no other output remains
+        print(logging.Formatter("%(name)s: %(message)s").format(record), file=sys.stderr, flush=True)
+
+
+atexit.register(flush_log)  # it runs after the close of each client, and before the end of `logging`
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_records.clear)

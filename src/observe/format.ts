@@ -104,9 +104,17 @@ export function createLogger({ clock, level: least, format, write }: LoggerOptio
 export const stderrLogger: Logger = {
   debug() {},
   info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`),
+  warn: (message, fields = {}) => printLine("warn", message, fields),
+  error: (message, fields = {}) => printLine("error", message, fields),
 };
+
+function printLine(level: "warn" | "error", message: string, fields: LogFields): void {
+  try {
+    console[level](`hedgerow: ${withFields(message, fields)}`);
+  } catch {
+    // The program has replaced the console by one that throws. No output remains, and the caller may be a renewal.
+  }
+}
 
 /** A text output, such as stderr. */
 export interface TextOutput {

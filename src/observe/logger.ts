@@ -19,16 +19,24 @@ export const silentLogger: Logger = {
   error() {},
 };
 
-/** Wraps the program's logger. If that throws, the line goes to `fallback`, and the caller's work goes on. */
+/**
+ * Wraps the program's logger. If that throws or rejects, the line goes to `fallback`. The caller's work goes on, and never
+ * waits for a promise of the logger.
+ */
 export function guardedLogger(logger: Logger, fallback: Logger): Logger {
   const logAt =
     (level: keyof Logger) =>
     (...line: Parameters<Logger["error"]>) => {
-      try {
-        logger[level](...line);
-      } catch (error) {
+      const fallBack = (error: unknown) => {
         const [message, fields] = line;
         fallback[level](message, { ...fields, loggerError: messageOf(error) });
+      };
+      try {
+        const returned: unknown = logger[level](...line);
+        // An unhandled rejection would end the process.
+        if (returned !== undefined) Promise.resolve(returned).catch(fallBack);
+      } catch (error) {
+        fallBack(error);
       }
     };
   return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };

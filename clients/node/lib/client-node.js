@@ -2641,9 +2641,14 @@ function escapeCharacter(character) {
 var stderrLogger = {
   debug() {},
   info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields2(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields2(message, fields)}`)
+  warn: (message, fields = {}) => printLine("warn", message, fields),
+  error: (message, fields = {}) => printLine("error", message, fields)
 };
+function printLine(level, message, fields) {
+  try {
+    console[level](`hedgerow: ${withFields2(message, fields)}`);
+  } catch {}
+}
 
 // src/runtime/real-time.ts
 var MAX_DATE_SHIFT_MS = 500;
@@ -4919,11 +4924,16 @@ var silentLogger = {
 };
 function guardedLogger(logger, fallback) {
   const logAt = (level) => (...line) => {
-    try {
-      logger[level](...line);
-    } catch (error) {
+    const fallBack = (error) => {
       const [message, fields] = line;
       fallback[level](message, { ...fields, loggerError: messageOf(error) });
+    };
+    try {
+      const returned = logger[level](...line);
+      if (returned !== undefined)
+        Promise.resolve(returned).catch(fallBack);
+    } catch (error) {
+      fallBack(error);
     }
   };
   return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };

@@ -490,9 +490,14 @@ function escapeCharacter(character) {
 var stderrLogger = {
   debug() {},
   info() {},
-  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
-  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+  warn: (message, fields = {}) => printLine("warn", message, fields),
+  error: (message, fields = {}) => printLine("error", message, fields)
 };
+function printLine(level, message, fields) {
+  try {
+    console[level](`hedgerow: ${withFields(message, fields)}`);
+  } catch {}
+}
 
 // src/portable/values/json-depth.ts
 var MAX_LEVELS = 100;

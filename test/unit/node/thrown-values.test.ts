@@ -75,3 +75,29 @@ test.each(["node", "client"])(
     expect(stderr.mock.calls.join("\n")).toMatch(/task failed.*a bug.*loggerError/);
   },
 );
+
+const FAULTY_LOGS = {
+  rejects: async () => failingCallback(),
+  "never settles": () => new Promise<void>(() => {}),
+};
+
+test.each(Object.entries(FAULTY_LOGS))(
+  "if the logger of a client %s, a failed task runs again, and no rejection is unhandled",
+  async (name, error) => {
+    using stderr = spyOn(console, "error").mockImplementation(() => {});
+    await using client = connect(node.httpUrl ?? "", { logger: { ...silentLogger, error } });
+    const task = mock().mockRejectedValueOnce(new Error("a bug"));
+    client.whileLocked(name, task);
+    await until(() => task.mock.calls.length === 2);
+    expect(/a bug.*loggerError/.test(stderr.mock.calls.join("\n"))).toBe(name === "rejects");
+  },
+);
+
+test("if the console throws, a failed task of a client without a logger keeps its lock", async () => {
+  using _ = spyOn(console, "error").mockImplementation(failingCallback);
+  await using client = connect(node.httpUrl ?? "");
+  const task = mock().mockRejectedValueOnce(new Error("a bug"));
+  client.whileLocked("console", task);
+  await until(() => task.mock.calls.length === 2);
+  expect(task.mock.calls[1]?.[0].token).toBe(task.mock.calls[0]?.[0].token);
+});

@@ -68,7 +68,7 @@ export class AttachServer {
   readonly handlerFailures: HandlerFailures;
   /** Failures of the tasks of all processes since the node's start. */
   readonly taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
-  protected readonly attachments: Attachments;
+  readonly attachments: Attachments;
   readonly #waiters: ProcessWaiters;
   readonly #inProgress = new CallGate();
   #isStopping = false;

@@ -60,6 +60,7 @@ export type DeliveryOutcome =
 interface OpenDelivery {
   readonly number: bigint;
   readonly message: OutgoingMessage;
+  readonly since: number;
   /** Token of the grant under which the process gets the message. */
   readonly token: string;
   readonly settle: (outcome: DeliveryOutcome) => void;
@@ -117,6 +118,11 @@ export class Outbox {
     return this.#abandonedBytes.get(kind) ?? 0;
   }
 
+  /** The deliveries without a result, oldest first. */
+  openDeliveries(): IteratorObject<Pick<OpenDelivery, "message" | "since">> {
+    return this.#open.values();
+  }
+
   /** The numbers of the deliveries without a result whose senders have left. */
   canceledNumbers(): bigint[] {
     const canceled = this.#open.values().filter(({ message }) => message.signal.aborted);
@@ -136,7 +142,8 @@ export class Outbox {
         unfollow();
         resolve(outcome);
       };
-      const delivery: OpenDelivery = { number, message, token, settle, isAbandoned: false };
+      const since = this.clock.now();
+      const delivery: OpenDelivery = { number, message, since, token, settle, isAbandoned: false };
       this.#open.set(number, delivery);
       this.#unsent.add(delivery);
       const unfollow = onAbort(message.signal, () => this.#cancel(delivery));

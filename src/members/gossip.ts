@@ -121,6 +121,11 @@ export class Gossip {
     return this.#table.present();
   }
 
+  /** The members that were declared dead within the last hour, the longest dead first. */
+  lostMembers(): MemberRecord[] {
+    return this.#table.lost(this.options.runtime.clock.now());
+  }
+
   hasMemberLeft(address: string): boolean {
     return this.#table.hasLeft(address);
   }

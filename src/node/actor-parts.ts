@@ -5,6 +5,8 @@ import { type Family, metrics } from "../observe/families.ts";
 import type { TraceCall } from "../observe/trace-context.ts";
 import type { Owners } from "../owners/owners.ts";
 import { ActorAdmin } from "../actors/admin/actor-admin.ts";
+import { ClusterSteps } from "../actors/admin/cluster-steps.ts";
+import { NodeSteps, type NodeStepsOptions } from "../actors/admin/node-steps.ts";
 import { Alarms } from "../actors/alarms/alarms.ts";
 import { InboxAdmin } from "../actors/inbox/admin/inbox-admin.ts";
 import { InboxMetrics } from "../actors/inbox/admin/inbox-metrics.ts";
@@ -26,6 +28,7 @@ export interface ActorParts {
   /** null unless keys have owners, and the store has queued calls. */
   readonly inbox: NodeInbox | null;
   readonly inboxAdmin: InboxAdmin;
+  readonly runningSteps: ClusterSteps;
   readonly metrics: () => Family[];
 }
 
@@ -39,6 +42,7 @@ interface ActorPartsOptions extends PartContext {
   readonly requireOwners: () => Owners;
   /** Calls the service's handlers. Undefined if the service has no actors. */
   readonly runner: StepRunner | undefined;
+  readonly attached: NodeStepsOptions["attached"];
   readonly traceCall: TraceCall | undefined;
 }
 
@@ -58,14 +62,23 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     alarms = add(new Alarms({ ...stored, owners, steps: keySteps, actors }));
   }
 
+  const own = new NodeSteps({
+    ...{ clock: access.runtime.clock, self: access.self, runner, attached: options.attached },
+    messages: owners?.messages ?? null,
+    handlerCalls: keySteps?.handlerCalls ?? null,
+  });
+  const runningSteps = add(new ClusterSteps({ ...access, gossip: options.gossip, owners, own }));
+
   const { inboxMetrics, ...inboxParts } = createInboxParts(options, keySteps);
   return {
     keySteps,
     actors,
     alarms,
+    runningSteps,
     ...inboxParts,
     metrics: () => [
       ...stepMetrics.families(),
+      ...own.metrics(),
       ...(alarms?.metrics() ?? []),
       ...inboxMetrics.families(),
       ...restoreHoldMetrics(access.restoreHold),

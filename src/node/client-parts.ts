@@ -35,6 +35,7 @@ export interface ClientParts extends Pick<
   readonly restoreHold: Pick<RestoreHold, "isHeld">;
   readonly spill: Pick<Spill, "checkStaying" | "leave">;
   readonly spillCalls: Pick<SpillCalls, "clientRoutes">;
+  readonly runningSteps: Pick<Core["runningSteps"], "list" | "ofKeys">;
   readonly reporter: Pick<ClusterReporter, "report">;
   readonly processReporter: Pick<ProcessReporter, "report">;
 }

@@ -30,8 +30,8 @@ export interface SpanRecorder {
 
 export type Run<T> = () => Promise<T>;
 
-/** Records a call and its result as part of a trace. */
-export type TraceCall = <T>(name: string, run: Run<T>) => Promise<T>;
+/** Records a call and its result as part of a trace. `link` is the `traceparent` of an earlier span that has caused it. */
+export type TraceCall = <T>(name: string, run: Run<T>, link?: string) => Promise<T>;
 
 /** Spans of the running code. A commit has one for each of its puts. */
 export type Parents = readonly ParentSpan[];

@@ -1,6 +1,7 @@
 import {
   type Context,
   type HrTime,
+  type Link,
   type Tracer as OpenTelemetryTracer,
   ROOT_CONTEXT,
   SpanKind,
@@ -34,10 +35,12 @@ export class Tracer implements SpanRecorder {
   }
 
   /** Records a call of the application or of a client. Continues the caller's trace, or begins a new one. */
-  readonly traceCall = <T>(name: string, run: Run<T>): Promise<T> => {
+  readonly traceCall = <T>(name: string, run: Run<T>, link?: string): Promise<T> => {
     const parent = callerContext();
     const kind = trace.getSpanContext(parent)?.isRemote ? SpanKind.SERVER : SpanKind.INTERNAL;
-    return this.#record(name, kind, [parent], run);
+    const cause = link === undefined ? undefined : spanStorage.remoteParent({ traceparent: link });
+    const context = cause && trace.getSpanContext(cause.context);
+    return this.#record(name, kind, [parent], run, context && [{ context }]);
   };
 
   /** Records another node's call, if it is part of a trace. */
@@ -58,11 +61,12 @@ export class Tracer implements SpanRecorder {
     kind: SpanKind,
     parents: readonly Context[],
     run: Run<T>,
+    links: Link[] = [],
   ): Promise<T> {
     // The SDK's own start times are whole milliseconds, and many calls take less than one.
     const startMicros = this.clock.wallMicros();
     const startedAt = this.clock.now();
-    const options = { kind, startTime: hrTimeOf(startMicros) };
+    const options = { kind, links, startTime: hrTimeOf(startMicros) };
     const started = parents.map((parent) => {
       const span = this.#tracer.startSpan(name, options, parent);
       return { span, asParent: new ContextSpan(trace.setSpan(parent, span), this) };

@@ -30,6 +30,8 @@ export interface CalledMessage {
   readonly key: string;
   readonly id: string;
   readonly callers: readonly Caller[];
+  /** Absent for an alarm, a queued call and an operator's call. */
+  readonly data?: Uint8Array;
 }
 
 /** The handler to which the running code belongs. */

@@ -28,9 +28,29 @@ const MAX_WAIT_SHARE = 0.9;
 /** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
 export type TurnStage = "handler" | "read" | "commit" | "slot" | "memory";
 
+/** What a turn does for an actor, as operators see it. */
+export interface TurnWork {
+  /** The message; null for an alarm, and undefined while it is unread. */
+  readonly data?: Uint8Array | string | null;
+  readonly alarmName?: string;
+  readonly isQueued?: boolean;
+  /** The id of a queued call. */
+  readonly id?: string;
+}
+
+/** A key whose turn a message, an alarm or a queued call has. */
+export interface BusyKey extends Readonly<Pick<KeyQueue, "since" | "stage" | "stageSince">> {
+  readonly key: string;
+  readonly work: TurnWork;
+  readonly waitingCalls: number;
+  readonly longestWaitMs: number;
+}
+
 /** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
 export interface KeyTurn extends HandlerGuard {
   readonly enterStage: (stage: TurnStage) => void;
+  /** Lists a turn without a message in `busyKeys`. */
+  readonly setWork: (work: TurnWork) => void;
   /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
   readonly setLostWorkerCheck: (isLost: () => Promise<boolean>) => void;
   /** Number of messages that wait for this turn's end. */
@@ -57,6 +77,8 @@ interface KeyQueue {
   /** The message that has the turn. */
   readonly message: CalledMessage;
   readonly since: number;
+  /** null unless `setWork` was called. */
+  work: TurnWork | null;
   stage: TurnStage;
   stageSince: number;
   isStuck: boolean;
@@ -139,6 +161,19 @@ export class KeyQueues {
     return this.#beginTurn(message, this.#queues.get(message.key)?.waiters ?? null);
   }
 
+  /** Leaves out the turns of operators' calls. */
+  busyKeys(): BusyKey[] {
+    const now = this.clock.now();
+    return [...this.#queues].flatMap(([key, queue]) => {
+      const { message, since, stage, stageSince, waiters } = queue;
+      const work = queue.work ?? (message.data && { data: message.data });
+      if (work === undefined) return [];
+      const calls = [...(waiters ?? [])].filter((each) => each.message.data !== undefined);
+      const longestWaitMs = calls.reduce((max, each) => Math.max(max, now - each.since), 0);
+      return { key, work, since, stage, stageSince, waitingCalls: calls.length, longestWaitMs };
+    });
+  }
+
   /** Returns the waiters of the message's key. Throws if the message must not wait. */
   #admit(message: CalledMessage, timeoutMs: number): Set<Waiter> {
     const queue = this.#queues.get(message.key) as KeyQueue;
@@ -176,6 +211,7 @@ export class KeyQueues {
     const queue: KeyQueue = {
       message,
       since,
+      work: null,
       stage: "handler",
       stageSince: since,
       isStuck: false,
@@ -191,6 +227,9 @@ export class KeyQueues {
       awaitsLostWorker: () => isWorkerLost?.(),
       release: () => this.#passTurn(queue),
       enterStage: (stage) => this.#enterStage(queue, stage),
+      setWork: (work) => {
+        queue.work = work;
+      },
       waitingMessages: () => queue.waiters?.size ?? 0,
       waitingDepth: () =>
         queue.waiters

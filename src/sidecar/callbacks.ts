@@ -91,6 +91,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
   return {
     stepRunner: keyCallback && {
       run: keyCallback.runStep,
+      process: { name: onKey?.host ?? "", isCallback: true },
       versionOf: (prefix) => stateVersions?.get(prefix) ?? 1,
       alarmTimeoutMs: () => alarmTimeoutMs,
       namedAlarms: (prefix) => options.namedAlarms?.get(prefix),

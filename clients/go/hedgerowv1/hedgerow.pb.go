@@ -8651,7 +8651,9 @@ type GetActorResponse struct {
 	// Oldest first. A key has several only if a handler has outlasted its step, as after a move of the key. Since 0.12.0.
 	Running []*RunningStep `protobuf:"bytes,5,rep,name=running,proto3" json:"running,omitempty"`
 	// The asked nodes whose steps are missing in `running`.
-	Unreported    []*UnreportedNode `protobuf:"bytes,6,rep,name=unreported,proto3" json:"unreported,omitempty"`
+	Unreported []*UnreportedNode `protobuf:"bytes,6,rep,name=unreported,proto3" json:"unreported,omitempty"`
+	// What is wrong with these steps and nodes.
+	Problems      []*StepProblem `protobuf:"bytes,7,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8728,6 +8730,13 @@ func (x *GetActorResponse) GetUnreported() []*UnreportedNode {
 	return nil
 }
 
+func (x *GetActorResponse) GetProblems() []*StepProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
 // A step of an actor that has begun, and has not ended.
 type RunningStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8737,13 +8746,14 @@ type RunningStep struct {
 	// The method, or the alarm's name. Empty for a message without a method, for the alarm without a name, and while the
 	// owner has not read it yet.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// `handler`: it runs in its handler. `worker`: it waits for a worker, or for a free thread. `slot`: it waits for the
-	// limit on concurrent alarms and queued calls. `database`: it waits for a read or a commit.
+	// `handler`: it runs in its handler. `worker`: it waits for a worker, or for a free thread. `slot`: it waits for a
+	// limit of its owner, as on concurrent alarms. `memory`: it waits for its owner's memory. `database`: it waits for
+	// a read or a commit.
 	Stage string `protobuf:"bytes,4,opt,name=stage,proto3" json:"stage,omitempty"`
 	// Name of the process that has the step, by default its host and process id. Empty while no process has it, and for a
 	// scope that may not write the key.
 	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
-	// Address of the key's owner. Empty if no owner awaits the handler any more.
+	// Address of the key's owner. Empty if no owner reports the step, as after a move of the key.
 	Owner string `protobuf:"bytes,6,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Time since the step began, without its wait for the key's previous step.
 	Age *durationpb.Duration `protobuf:"bytes,7,opt,name=age,proto3" json:"age,omitempty"`
@@ -8757,7 +8767,11 @@ type RunningStep struct {
 	// The id of a queued call. Empty for other kinds.
 	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
 	// The time that its handler may take: the caller's timeout, or the alarm's. Absent before the handler's call.
-	Timeout       *durationpb.Duration `protobuf:"bytes,12,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,12,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// Time since the step has entered its `stage`.
+	StageAge *durationpb.Duration `protobuf:"bytes,13,opt,name=stage_age,json=stageAge,proto3" json:"stage_age,omitempty"`
+	// Time for which the first of the `waiting_calls` has waited.
+	LongestWait   *durationpb.Duration `protobuf:"bytes,14,opt,name=longest_wait,json=longestWait,proto3" json:"longest_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8876,13 +8890,29 @@ func (x *RunningStep) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *RunningStep) GetStageAge() *durationpb.Duration {
+	if x != nil {
+		return x.StageAge
+	}
+	return nil
+}
+
+func (x *RunningStep) GetLongestWait() *durationpb.Duration {
+	if x != nil {
+		return x.LongestWait
+	}
+	return nil
+}
+
 // A node that has not said which steps it runs.
 type UnreportedNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `host:port` of the node's peer listener.
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// `silent`: it has not responded in time. `unreachable`: the call has failed. `older`: it runs 0.11.0.
-	Cause         string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	// Whether the node has dropped out of the member list. Only ListRunningSteps has such nodes, and only silent ones.
+	IsLost        bool `protobuf:"varint,3,opt,name=is_lost,json=isLost,proto3" json:"is_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8929,6 +8959,13 @@ func (x *UnreportedNode) GetCause() string {
 		return x.Cause
 	}
 	return ""
+}
+
+func (x *UnreportedNode) GetIsLost() bool {
+	if x != nil {
+		return x.IsLost
+	}
+	return false
 }
 
 type ListRunningStepsRequest struct {
@@ -8992,8 +9029,10 @@ type ListRunningStepsResponse struct {
 	// Number of all running steps, including those beyond the limit.
 	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	// The one with the oldest step first. A scope sees only the workers of prefixes that it may write.
-	FullWorkers   []*FullWorker     `protobuf:"bytes,3,rep,name=full_workers,json=fullWorkers,proto3" json:"full_workers,omitempty"`
-	Unreported    []*UnreportedNode `protobuf:"bytes,4,rep,name=unreported,proto3" json:"unreported,omitempty"`
+	FullWorkers []*FullWorker     `protobuf:"bytes,3,rep,name=full_workers,json=fullWorkers,proto3" json:"full_workers,omitempty"`
+	Unreported  []*UnreportedNode `protobuf:"bytes,4,rep,name=unreported,proto3" json:"unreported,omitempty"`
+	// What is wrong with these steps, workers and nodes. Causes come before their effects.
+	Problems      []*StepProblem `protobuf:"bytes,5,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9056,6 +9095,102 @@ func (x *ListRunningStepsResponse) GetUnreported() []*UnreportedNode {
 	return nil
 }
 
+func (x *ListRunningStepsResponse) GetProblems() []*StepProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// A problem of running steps, as `hedgerow doctor` prints it.
+type StepProblem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `silent_node`, `database`, `hung`, `full_worker`, `slow`, `waiting` or `long_queue`. Later releases may add kinds.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The key of the oldest step that has the problem. Empty for a node.
+	Key     string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Problem string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	Fix     string `protobuf:"bytes,4,opt,name=fix,proto3" json:"fix,omitempty"`
+	// Whether the problem may pass by itself, or be intended.
+	IsWarning bool `protobuf:"varint,5,opt,name=is_warning,json=isWarning,proto3" json:"is_warning,omitempty"`
+	// Address of the silent node. Empty for other kinds.
+	Node          string `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepProblem) Reset() {
+	*x = StepProblem{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepProblem) ProtoMessage() {}
+
+func (x *StepProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepProblem.ProtoReflect.Descriptor instead.
+func (*StepProblem) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+}
+
+func (x *StepProblem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *StepProblem) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *StepProblem) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *StepProblem) GetFix() string {
+	if x != nil {
+		return x.Fix
+	}
+	return ""
+}
+
+func (x *StepProblem) GetIsWarning() bool {
+	if x != nil {
+		return x.IsWarning
+	}
+	return false
+}
+
+func (x *StepProblem) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
 // An attached process in which steps take all threads for handlers.
 type FullWorker struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -9075,7 +9210,7 @@ type FullWorker struct {
 
 func (x *FullWorker) Reset() {
 	*x = FullWorker{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9087,7 +9222,7 @@ func (x *FullWorker) String() string {
 func (*FullWorker) ProtoMessage() {}
 
 func (x *FullWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9100,7 +9235,7 @@ func (x *FullWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullWorker.ProtoReflect.Descriptor instead.
 func (*FullWorker) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *FullWorker) GetName() string {
@@ -9149,7 +9284,7 @@ type DeclaredAlarms struct {
 
 func (x *DeclaredAlarms) Reset() {
 	*x = DeclaredAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9161,7 +9296,7 @@ func (x *DeclaredAlarms) String() string {
 func (*DeclaredAlarms) ProtoMessage() {}
 
 func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9174,7 +9309,7 @@ func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclaredAlarms.ProtoReflect.Descriptor instead.
 func (*DeclaredAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DeclaredAlarms) GetNames() []string {
@@ -9207,7 +9342,7 @@ type ChangeAlarmRequest struct {
 
 func (x *ChangeAlarmRequest) Reset() {
 	*x = ChangeAlarmRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9219,7 +9354,7 @@ func (x *ChangeAlarmRequest) String() string {
 func (*ChangeAlarmRequest) ProtoMessage() {}
 
 func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9232,7 +9367,7 @@ func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ChangeAlarmRequest) GetKey() string {
@@ -9333,7 +9468,7 @@ type ChangeAlarmResponse struct {
 
 func (x *ChangeAlarmResponse) Reset() {
 	*x = ChangeAlarmResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9345,7 +9480,7 @@ func (x *ChangeAlarmResponse) String() string {
 func (*ChangeAlarmResponse) ProtoMessage() {}
 
 func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9358,7 +9493,7 @@ func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ChangeAlarmResponse) GetChanged() bool {
@@ -9404,7 +9539,7 @@ type EraseActorRequest struct {
 
 func (x *EraseActorRequest) Reset() {
 	*x = EraseActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9416,7 +9551,7 @@ func (x *EraseActorRequest) String() string {
 func (*EraseActorRequest) ProtoMessage() {}
 
 func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9429,7 +9564,7 @@ func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorRequest.ProtoReflect.Descriptor instead.
 func (*EraseActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *EraseActorRequest) GetKey() string {
@@ -9472,7 +9607,7 @@ type EraseActorResponse struct {
 
 func (x *EraseActorResponse) Reset() {
 	*x = EraseActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9484,7 +9619,7 @@ func (x *EraseActorResponse) String() string {
 func (*EraseActorResponse) ProtoMessage() {}
 
 func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9497,7 +9632,7 @@ func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorResponse.ProtoReflect.Descriptor instead.
 func (*EraseActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *EraseActorResponse) GetHadState() bool {
@@ -9543,7 +9678,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9555,7 +9690,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9568,7 +9703,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 type SchedulesResponse struct {
@@ -9581,7 +9716,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9593,7 +9728,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9606,7 +9741,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -9637,7 +9772,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9649,7 +9784,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9662,7 +9797,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -9743,7 +9878,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9755,7 +9890,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9768,7 +9903,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -9844,7 +9979,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9856,7 +9991,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9869,7 +10004,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -9889,7 +10024,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9901,7 +10036,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9914,7 +10049,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -9937,7 +10072,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9949,7 +10084,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9962,7 +10097,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -9989,7 +10124,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10001,7 +10136,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10014,7 +10149,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -10038,7 +10173,7 @@ type RepeatRunRequest struct {
 
 func (x *RepeatRunRequest) Reset() {
 	*x = RepeatRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10050,7 +10185,7 @@ func (x *RepeatRunRequest) String() string {
 func (*RepeatRunRequest) ProtoMessage() {}
 
 func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10063,7 +10198,7 @@ func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunRequest.ProtoReflect.Descriptor instead.
 func (*RepeatRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *RepeatRunRequest) GetName() string {
@@ -10097,7 +10232,7 @@ type RepeatRunResponse struct {
 
 func (x *RepeatRunResponse) Reset() {
 	*x = RepeatRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10109,7 +10244,7 @@ func (x *RepeatRunResponse) String() string {
 func (*RepeatRunResponse) ProtoMessage() {}
 
 func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10122,7 +10257,7 @@ func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunResponse.ProtoReflect.Descriptor instead.
 func (*RepeatRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *RepeatRunResponse) GetRun() *RunStatus {
@@ -10140,7 +10275,7 @@ type SharedSchedulesRequest struct {
 
 func (x *SharedSchedulesRequest) Reset() {
 	*x = SharedSchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10152,7 +10287,7 @@ func (x *SharedSchedulesRequest) String() string {
 func (*SharedSchedulesRequest) ProtoMessage() {}
 
 func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10165,7 +10300,7 @@ func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 type SharedSchedulesResponse struct {
@@ -10178,7 +10313,7 @@ type SharedSchedulesResponse struct {
 
 func (x *SharedSchedulesResponse) Reset() {
 	*x = SharedSchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10190,7 +10325,7 @@ func (x *SharedSchedulesResponse) String() string {
 func (*SharedSchedulesResponse) ProtoMessage() {}
 
 func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10203,7 +10338,7 @@ func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *SharedSchedulesResponse) GetSchedules() []*SharedSchedule {
@@ -10225,7 +10360,7 @@ type SharedSchedule struct {
 
 func (x *SharedSchedule) Reset() {
 	*x = SharedSchedule{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10237,7 +10372,7 @@ func (x *SharedSchedule) String() string {
 func (*SharedSchedule) ProtoMessage() {}
 
 func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10250,7 +10385,7 @@ func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedule.ProtoReflect.Descriptor instead.
 func (*SharedSchedule) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *SharedSchedule) GetName() string {
@@ -10277,7 +10412,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10289,7 +10424,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10302,7 +10437,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -10322,7 +10457,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10334,7 +10469,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10347,7 +10482,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10367,7 +10502,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10379,7 +10514,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10392,7 +10527,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -10412,7 +10547,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10424,7 +10559,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10437,7 +10572,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10457,7 +10592,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10469,7 +10604,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10482,7 +10617,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -10500,7 +10635,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10512,7 +10647,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10525,7 +10660,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 type AcquireRunRequest struct {
@@ -10567,7 +10702,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10579,7 +10714,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10592,7 +10727,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -10707,7 +10842,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10719,7 +10854,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10732,7 +10867,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -10788,7 +10923,7 @@ type AwaitRunsRequest struct {
 
 func (x *AwaitRunsRequest) Reset() {
 	*x = AwaitRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10800,7 +10935,7 @@ func (x *AwaitRunsRequest) String() string {
 func (*AwaitRunsRequest) ProtoMessage() {}
 
 func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10813,7 +10948,7 @@ func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AwaitRunsRequest) GetSchedules() []*AcquireRunRequest {
@@ -10833,7 +10968,7 @@ type AwaitRunsResponse struct {
 
 func (x *AwaitRunsResponse) Reset() {
 	*x = AwaitRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10845,7 +10980,7 @@ func (x *AwaitRunsResponse) String() string {
 func (*AwaitRunsResponse) ProtoMessage() {}
 
 func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10858,7 +10993,7 @@ func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *AwaitRunsResponse) GetDue() []uint32 {
@@ -10882,7 +11017,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10894,7 +11029,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10907,7 +11042,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -10944,7 +11079,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10956,7 +11091,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10969,7 +11104,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -10996,7 +11131,7 @@ type RenewRunsRequest struct {
 
 func (x *RenewRunsRequest) Reset() {
 	*x = RenewRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11008,7 +11143,7 @@ func (x *RenewRunsRequest) String() string {
 func (*RenewRunsRequest) ProtoMessage() {}
 
 func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11021,7 +11156,7 @@ func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RenewRunsRequest) GetRuns() []*RenewRunRequest {
@@ -11041,7 +11176,7 @@ type RenewRunsResponse struct {
 
 func (x *RenewRunsResponse) Reset() {
 	*x = RenewRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11053,7 +11188,7 @@ func (x *RenewRunsResponse) String() string {
 func (*RenewRunsResponse) ProtoMessage() {}
 
 func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11066,7 +11201,7 @@ func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RenewRunsResponse) GetRenewals() []*RunRenewal {
@@ -11093,7 +11228,7 @@ type RunRenewal struct {
 
 func (x *RunRenewal) Reset() {
 	*x = RunRenewal{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11105,7 +11240,7 @@ func (x *RunRenewal) String() string {
 func (*RunRenewal) ProtoMessage() {}
 
 func (x *RunRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11118,7 +11253,7 @@ func (x *RunRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRenewal.ProtoReflect.Descriptor instead.
 func (*RunRenewal) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunRenewal) GetLease() *durationpb.Duration {
@@ -11170,7 +11305,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11182,7 +11317,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11195,7 +11330,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -11243,7 +11378,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11255,7 +11390,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11268,7 +11403,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -11293,7 +11428,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11305,7 +11440,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11318,7 +11453,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -11356,7 +11491,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11368,7 +11503,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11381,7 +11516,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -11420,7 +11555,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11432,7 +11567,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11445,7 +11580,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -11506,7 +11641,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11518,7 +11653,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11531,7 +11666,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -11652,7 +11787,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11664,7 +11799,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11677,7 +11812,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -11712,7 +11847,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11724,7 +11859,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11737,7 +11872,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -11765,7 +11900,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11777,7 +11912,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11790,7 +11925,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -11816,7 +11951,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11828,7 +11963,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11841,7 +11976,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -11859,7 +11994,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11871,7 +12006,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11884,7 +12019,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 type SpillStatsRequest struct {
@@ -11897,7 +12032,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11909,7 +12044,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11922,7 +12057,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -11941,7 +12076,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11953,7 +12088,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11966,7 +12101,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -11987,7 +12122,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11999,7 +12134,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12012,7 +12147,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -12038,7 +12173,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12050,7 +12185,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12063,7 +12198,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -12083,7 +12218,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12095,7 +12230,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12108,7 +12243,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -12127,7 +12262,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12139,7 +12274,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12152,7 +12287,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -12179,7 +12314,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12191,7 +12326,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12204,7 +12339,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -12245,7 +12380,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12257,7 +12392,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12270,7 +12405,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -12294,7 +12429,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12306,7 +12441,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12319,7 +12454,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -12355,7 +12490,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12367,7 +12502,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12380,7 +12515,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -12407,7 +12542,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12419,7 +12554,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12432,7 +12567,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -12450,7 +12585,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12462,7 +12597,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12475,7 +12610,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 type BatchReadsRequest struct {
@@ -12488,7 +12623,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12500,7 +12635,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12513,7 +12648,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -12533,7 +12668,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12545,7 +12680,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12558,7 +12693,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -12578,7 +12713,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12590,7 +12725,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12603,7 +12738,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -12623,7 +12758,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12635,7 +12770,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12648,7 +12783,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -12668,7 +12803,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12680,7 +12815,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12693,7 +12828,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -12713,7 +12848,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12725,7 +12860,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12738,7 +12873,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -12762,7 +12897,7 @@ type RenewClaimsRequest struct {
 
 func (x *RenewClaimsRequest) Reset() {
 	*x = RenewClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12774,7 +12909,7 @@ func (x *RenewClaimsRequest) String() string {
 func (*RenewClaimsRequest) ProtoMessage() {}
 
 func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12787,7 +12922,7 @@ func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsRequest.ProtoReflect.Descriptor instead.
 func (*RenewClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *RenewClaimsRequest) GetLocks() []*AcquireLockRequest {
@@ -12821,7 +12956,7 @@ type RenewClaimsResponse struct {
 
 func (x *RenewClaimsResponse) Reset() {
 	*x = RenewClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12833,7 +12968,7 @@ func (x *RenewClaimsResponse) String() string {
 func (*RenewClaimsResponse) ProtoMessage() {}
 
 func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12846,7 +12981,7 @@ func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsResponse.ProtoReflect.Descriptor instead.
 func (*RenewClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *RenewClaimsResponse) GetLease() *durationpb.Duration {
@@ -12896,7 +13031,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12908,7 +13043,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12921,7 +13056,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -12976,7 +13111,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12988,7 +13123,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13001,7 +13136,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -13085,7 +13220,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13097,7 +13232,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13110,7 +13245,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -13156,7 +13291,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13168,7 +13303,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13181,7 +13316,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -13228,7 +13363,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13240,7 +13375,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13253,7 +13388,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -13288,7 +13423,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13300,7 +13435,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13313,7 +13448,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -13381,7 +13516,7 @@ type MethodNames struct {
 
 func (x *MethodNames) Reset() {
 	*x = MethodNames{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13393,7 +13528,7 @@ func (x *MethodNames) String() string {
 func (*MethodNames) ProtoMessage() {}
 
 func (x *MethodNames) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13406,7 +13541,7 @@ func (x *MethodNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MethodNames.ProtoReflect.Descriptor instead.
 func (*MethodNames) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *MethodNames) GetNames() []string {
@@ -13426,7 +13561,7 @@ type NamedAlarmHandlers struct {
 
 func (x *NamedAlarmHandlers) Reset() {
 	*x = NamedAlarmHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13438,7 +13573,7 @@ func (x *NamedAlarmHandlers) String() string {
 func (*NamedAlarmHandlers) ProtoMessage() {}
 
 func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13451,7 +13586,7 @@ func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandlers.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *NamedAlarmHandlers) GetHandlers() []*NamedAlarmHandler {
@@ -13481,7 +13616,7 @@ type NamedAlarmHandler struct {
 
 func (x *NamedAlarmHandler) Reset() {
 	*x = NamedAlarmHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13493,7 +13628,7 @@ func (x *NamedAlarmHandler) String() string {
 func (*NamedAlarmHandler) ProtoMessage() {}
 
 func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13506,7 +13641,7 @@ func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandler.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *NamedAlarmHandler) GetName() string {
@@ -13579,7 +13714,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13591,7 +13726,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13604,7 +13739,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -13719,7 +13854,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13731,7 +13866,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13744,7 +13879,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -13807,7 +13942,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13819,7 +13954,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13832,7 +13967,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -13886,7 +14021,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13898,7 +14033,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13911,7 +14046,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -13976,7 +14111,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13988,7 +14123,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14001,7 +14136,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -14044,7 +14179,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14056,7 +14191,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14069,7 +14204,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -14143,7 +14278,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14155,7 +14290,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14168,7 +14303,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -14210,7 +14345,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14222,7 +14357,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14235,7 +14370,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -14315,7 +14450,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14327,7 +14462,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14340,7 +14475,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -14471,7 +14606,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14483,7 +14618,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14496,7 +14631,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -14545,7 +14680,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14557,7 +14692,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14570,7 +14705,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -14639,7 +14774,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14651,7 +14786,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14664,7 +14799,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -14685,7 +14820,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14697,7 +14832,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14710,7 +14845,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -14749,7 +14884,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14761,7 +14896,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14774,7 +14909,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *StepChange) GetState() string {
@@ -14829,7 +14964,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14841,7 +14976,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14854,7 +14989,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -14878,7 +15013,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14890,7 +15025,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14903,7 +15038,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -14947,7 +15082,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14959,7 +15094,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14972,7 +15107,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *Rejection) GetCode() string {
@@ -15001,7 +15136,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15013,7 +15148,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15026,7 +15161,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -15071,7 +15206,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15083,7 +15218,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15096,7 +15231,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -15201,7 +15336,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15213,7 +15348,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15226,7 +15361,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
 }
 
 type DetachRequest struct {
@@ -15241,7 +15376,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15253,7 +15388,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15266,7 +15401,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -15291,7 +15426,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15303,7 +15438,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15316,7 +15451,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
 }
 
 type LookUpSharderRequest struct {
@@ -15332,7 +15467,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15344,7 +15479,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15357,7 +15492,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -15391,7 +15526,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15403,7 +15538,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15416,7 +15551,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -15460,7 +15595,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15472,7 +15607,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15485,7 +15620,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -15585,7 +15720,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15597,7 +15732,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15610,7 +15745,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -15658,7 +15793,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15670,7 +15805,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15683,7 +15818,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -15709,7 +15844,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15721,7 +15856,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15734,7 +15869,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -15776,7 +15911,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15788,7 +15923,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15801,7 +15936,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -15826,7 +15961,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15838,7 +15973,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15851,7 +15986,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -15900,7 +16035,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15912,7 +16047,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15925,7 +16060,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -16002,7 +16137,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16014,7 +16149,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16027,7 +16162,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -16077,7 +16212,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16089,7 +16224,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16102,7 +16237,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -16143,7 +16278,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16155,7 +16290,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16168,7 +16303,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -16240,7 +16375,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16252,7 +16387,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16265,7 +16400,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -16315,7 +16450,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16327,7 +16462,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16340,7 +16475,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -16370,7 +16505,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16382,7 +16517,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16395,7 +16530,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -16422,7 +16557,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16434,7 +16569,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16447,7 +16582,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -16475,7 +16610,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16487,7 +16622,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16500,7 +16635,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -16549,7 +16684,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16561,7 +16696,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16574,7 +16709,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -16594,7 +16729,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16606,7 +16741,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16619,7 +16754,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -16642,7 +16777,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16654,7 +16789,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16667,7 +16802,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -17377,7 +17512,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\"#\n" +
 	"\x0fGetActorRequest\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\xc0\x02\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\xf6\x02\n" +
 	"\x10GetActorResponse\x12(\n" +
 	"\x05state\x18\x01 \x01(\v2\x12.hedgerow.v1.EntryR\x05state\x120\n" +
 	"\x06alarms\x18\x02 \x03(\v2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x14\n" +
@@ -17386,8 +17521,9 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\arunning\x18\x05 \x03(\v2\x18.hedgerow.v1.RunningStepR\arunning\x12;\n" +
 	"\n" +
 	"unreported\x18\x06 \x03(\v2\x1b.hedgerow.v1.UnreportedNodeR\n" +
-	"unreportedB\v\n" +
-	"\t_declared\"\xe5\x02\n" +
+	"unreported\x124\n" +
+	"\bproblems\x18\a \x03(\v2\x18.hedgerow.v1.StepProblemR\bproblemsB\v\n" +
+	"\t_declared\"\xdb\x03\n" +
 	"\vRunningStep\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -17403,20 +17539,32 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	" \x01(\tR\n" +
 	"deployment\x12\x0e\n" +
 	"\x02id\x18\v \x01(\tR\x02id\x123\n" +
-	"\atimeout\x18\f \x01(\v2\x19.google.protobuf.DurationR\atimeout\"@\n" +
+	"\atimeout\x18\f \x01(\v2\x19.google.protobuf.DurationR\atimeout\x126\n" +
+	"\tstage_age\x18\r \x01(\v2\x19.google.protobuf.DurationR\bstageAge\x12<\n" +
+	"\flongest_wait\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\vlongestWait\"Y\n" +
 	"\x0eUnreportedNode\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
-	"\x05cause\x18\x02 \x01(\tR\x05cause\"G\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x17\n" +
+	"\ais_lost\x18\x03 \x01(\bR\x06isLost\"G\n" +
 	"\x17ListRunningStepsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xd9\x01\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x8f\x02\n" +
 	"\x18ListRunningStepsResponse\x12.\n" +
 	"\x05steps\x18\x01 \x03(\v2\x18.hedgerow.v1.RunningStepR\x05steps\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12:\n" +
 	"\ffull_workers\x18\x03 \x03(\v2\x17.hedgerow.v1.FullWorkerR\vfullWorkers\x12;\n" +
 	"\n" +
 	"unreported\x18\x04 \x03(\v2\x1b.hedgerow.v1.UnreportedNodeR\n" +
-	"unreported\"\xc2\x01\n" +
+	"unreported\x124\n" +
+	"\bproblems\x18\x05 \x03(\v2\x18.hedgerow.v1.StepProblemR\bproblems\"\x92\x01\n" +
+	"\vStepProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x10\n" +
+	"\x03fix\x18\x04 \x01(\tR\x03fix\x12\x1d\n" +
+	"\n" +
+	"is_warning\x18\x05 \x01(\bR\tisWarning\x12\x12\n" +
+	"\x04node\x18\x06 \x01(\tR\x04node\"\xc2\x01\n" +
 	"\n" +
 	"FullWorker\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -18159,7 +18307,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 254)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -18294,137 +18442,138 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*UnreportedNode)(nil),             // 130: hedgerow.v1.UnreportedNode
 	(*ListRunningStepsRequest)(nil),    // 131: hedgerow.v1.ListRunningStepsRequest
 	(*ListRunningStepsResponse)(nil),   // 132: hedgerow.v1.ListRunningStepsResponse
-	(*FullWorker)(nil),                 // 133: hedgerow.v1.FullWorker
-	(*DeclaredAlarms)(nil),             // 134: hedgerow.v1.DeclaredAlarms
-	(*ChangeAlarmRequest)(nil),         // 135: hedgerow.v1.ChangeAlarmRequest
-	(*ChangeAlarmResponse)(nil),        // 136: hedgerow.v1.ChangeAlarmResponse
-	(*EraseActorRequest)(nil),          // 137: hedgerow.v1.EraseActorRequest
-	(*EraseActorResponse)(nil),         // 138: hedgerow.v1.EraseActorResponse
-	(*SchedulesRequest)(nil),           // 139: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),          // 140: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),             // 141: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                  // 142: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),        // 143: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),       // 144: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),         // 145: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),        // 146: hedgerow.v1.RunScheduleResponse
-	(*RepeatRunRequest)(nil),           // 147: hedgerow.v1.RepeatRunRequest
-	(*RepeatRunResponse)(nil),          // 148: hedgerow.v1.RepeatRunResponse
-	(*SharedSchedulesRequest)(nil),     // 149: hedgerow.v1.SharedSchedulesRequest
-	(*SharedSchedulesResponse)(nil),    // 150: hedgerow.v1.SharedSchedulesResponse
-	(*SharedSchedule)(nil),             // 151: hedgerow.v1.SharedSchedule
-	(*PauseScheduleRequest)(nil),       // 152: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),      // 153: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),      // 154: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),     // 155: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),      // 156: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),     // 157: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),          // 158: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),         // 159: hedgerow.v1.AcquireRunResponse
-	(*AwaitRunsRequest)(nil),           // 160: hedgerow.v1.AwaitRunsRequest
-	(*AwaitRunsResponse)(nil),          // 161: hedgerow.v1.AwaitRunsResponse
-	(*RenewRunRequest)(nil),            // 162: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),           // 163: hedgerow.v1.RenewRunResponse
-	(*RenewRunsRequest)(nil),           // 164: hedgerow.v1.RenewRunsRequest
-	(*RenewRunsResponse)(nil),          // 165: hedgerow.v1.RenewRunsResponse
-	(*RunRenewal)(nil),                 // 166: hedgerow.v1.RunRenewal
-	(*FinishRunRequest)(nil),           // 167: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),          // 168: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),          // 169: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),                // 170: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),         // 171: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),                // 172: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                  // 173: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),           // 174: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),          // 175: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),          // 176: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),         // 177: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),          // 178: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),         // 179: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),           // 180: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),          // 181: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),           // 182: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),          // 183: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),         // 184: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),        // 185: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),          // 186: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),         // 187: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),           // 188: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),          // 189: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),          // 190: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),         // 191: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),         // 192: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),        // 193: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),         // 194: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),        // 195: hedgerow.v1.BatchClaimsResponse
-	(*RenewClaimsRequest)(nil),         // 196: hedgerow.v1.RenewClaimsRequest
-	(*RenewClaimsResponse)(nil),        // 197: hedgerow.v1.RenewClaimsResponse
-	(*BatchedCall)(nil),                // 198: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),              // 199: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),               // 200: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),              // 201: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),              // 202: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),               // 203: hedgerow.v1.StateHandler
-	(*MethodNames)(nil),                // 204: hedgerow.v1.MethodNames
-	(*NamedAlarmHandlers)(nil),         // 205: hedgerow.v1.NamedAlarmHandlers
-	(*NamedAlarmHandler)(nil),          // 206: hedgerow.v1.NamedAlarmHandler
-	(*AttachResponse)(nil),             // 207: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),     // 208: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),               // 209: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),    // 210: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                     // 211: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),               // 212: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),     // 213: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),    // 214: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                   // 215: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 216: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 217: hedgerow.v1.StepInput
-	(*NamedAlarmTimes)(nil),            // 218: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 219: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 220: hedgerow.v1.StepChange
-	(*NamedAlarmChanges)(nil),          // 221: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 222: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 223: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 224: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 225: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 226: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 227: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 228: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 229: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 230: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 231: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 232: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 233: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 234: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 235: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 236: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 237: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 238: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 239: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 240: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 241: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 242: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 243: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 244: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 245: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 246: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 247: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 248: hedgerow.v1.LostRecords
-	nil,                                // 249: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 250: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 251: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 252: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 253: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 254: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 255: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 256: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 257: google.protobuf.Duration
+	(*StepProblem)(nil),                // 133: hedgerow.v1.StepProblem
+	(*FullWorker)(nil),                 // 134: hedgerow.v1.FullWorker
+	(*DeclaredAlarms)(nil),             // 135: hedgerow.v1.DeclaredAlarms
+	(*ChangeAlarmRequest)(nil),         // 136: hedgerow.v1.ChangeAlarmRequest
+	(*ChangeAlarmResponse)(nil),        // 137: hedgerow.v1.ChangeAlarmResponse
+	(*EraseActorRequest)(nil),          // 138: hedgerow.v1.EraseActorRequest
+	(*EraseActorResponse)(nil),         // 139: hedgerow.v1.EraseActorResponse
+	(*SchedulesRequest)(nil),           // 140: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),          // 141: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),             // 142: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                  // 143: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),        // 144: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),       // 145: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),         // 146: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),        // 147: hedgerow.v1.RunScheduleResponse
+	(*RepeatRunRequest)(nil),           // 148: hedgerow.v1.RepeatRunRequest
+	(*RepeatRunResponse)(nil),          // 149: hedgerow.v1.RepeatRunResponse
+	(*SharedSchedulesRequest)(nil),     // 150: hedgerow.v1.SharedSchedulesRequest
+	(*SharedSchedulesResponse)(nil),    // 151: hedgerow.v1.SharedSchedulesResponse
+	(*SharedSchedule)(nil),             // 152: hedgerow.v1.SharedSchedule
+	(*PauseScheduleRequest)(nil),       // 153: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),      // 154: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),      // 155: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),     // 156: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),      // 157: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),     // 158: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),          // 159: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),         // 160: hedgerow.v1.AcquireRunResponse
+	(*AwaitRunsRequest)(nil),           // 161: hedgerow.v1.AwaitRunsRequest
+	(*AwaitRunsResponse)(nil),          // 162: hedgerow.v1.AwaitRunsResponse
+	(*RenewRunRequest)(nil),            // 163: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),           // 164: hedgerow.v1.RenewRunResponse
+	(*RenewRunsRequest)(nil),           // 165: hedgerow.v1.RenewRunsRequest
+	(*RenewRunsResponse)(nil),          // 166: hedgerow.v1.RenewRunsResponse
+	(*RunRenewal)(nil),                 // 167: hedgerow.v1.RunRenewal
+	(*FinishRunRequest)(nil),           // 168: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),          // 169: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),          // 170: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),                // 171: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),         // 172: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),                // 173: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                  // 174: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),           // 175: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),          // 176: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),          // 177: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),         // 178: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),          // 179: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),         // 180: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),           // 181: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),          // 182: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),           // 183: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),          // 184: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),         // 185: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),        // 186: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),          // 187: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),         // 188: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),           // 189: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),          // 190: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),          // 191: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),         // 192: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),         // 193: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),        // 194: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),         // 195: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),        // 196: hedgerow.v1.BatchClaimsResponse
+	(*RenewClaimsRequest)(nil),         // 197: hedgerow.v1.RenewClaimsRequest
+	(*RenewClaimsResponse)(nil),        // 198: hedgerow.v1.RenewClaimsResponse
+	(*BatchedCall)(nil),                // 199: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),              // 200: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),               // 201: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),              // 202: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),              // 203: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),               // 204: hedgerow.v1.StateHandler
+	(*MethodNames)(nil),                // 205: hedgerow.v1.MethodNames
+	(*NamedAlarmHandlers)(nil),         // 206: hedgerow.v1.NamedAlarmHandlers
+	(*NamedAlarmHandler)(nil),          // 207: hedgerow.v1.NamedAlarmHandler
+	(*AttachResponse)(nil),             // 208: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),     // 209: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),               // 210: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),    // 211: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                     // 212: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),               // 213: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),     // 214: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),    // 215: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                   // 216: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),            // 217: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 218: hedgerow.v1.StepInput
+	(*NamedAlarmTimes)(nil),            // 219: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 220: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 221: hedgerow.v1.StepChange
+	(*NamedAlarmChanges)(nil),          // 222: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 223: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 224: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 225: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 226: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 227: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 228: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 229: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 230: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 231: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 232: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 233: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 234: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 235: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 236: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 237: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 238: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 239: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 240: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 241: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 242: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 243: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 244: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 245: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 246: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 247: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 248: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 249: hedgerow.v1.LostRecords
+	nil,                                // 250: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 251: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 252: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 253: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 254: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 255: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 256: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 257: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 258: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	256, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	257, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -18435,45 +18584,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	257, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	258, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	249, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	250, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	257, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	258, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	256, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	256, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	256, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	256, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	257, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	256, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	256, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	256, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	256, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	257, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	257, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	256, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	257, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	257, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	256, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	256, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	257, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	257, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	257, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	258, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	250, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	251, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	251, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	252, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	252, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	253, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	257, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	258, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -18482,7 +18631,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	257, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	258, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -18490,317 +18639,321 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	74,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
 	79,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
 	83,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	231, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	232, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
 	71,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
 	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	257, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	257, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	257, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	257, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	257, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	257, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	257, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	258, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	258, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	258, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	258, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	258, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	258, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	258, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	99,  // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	99,  // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	100, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	100, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	257, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	257, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	256, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	258, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	258, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	257, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	100, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	257, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	258, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	100, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	257, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	258, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	109, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	112, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	253, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	254, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	119, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	120, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	123, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	256, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	257, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
 	129, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
 	126, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	35,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
 	123, // 104: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	134, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
+	135, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
 	129, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
 	130, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	257, // 108: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
-	257, // 109: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
-	129, // 110: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
-	133, // 111: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
-	130, // 112: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	129, // 113: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
-	257, // 114: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
-	256, // 115: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
-	123, // 116: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
-	123, // 117: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	256, // 118: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
-	141, // 119: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	256, // 120: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	256, // 121: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	142, // 122: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	256, // 123: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	256, // 124: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	256, // 125: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	256, // 126: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	142, // 127: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	142, // 128: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	256, // 129: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
-	142, // 130: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	151, // 131: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
-	141, // 132: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	141, // 133: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	257, // 134: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	257, // 135: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	142, // 136: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	257, // 137: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	158, // 138: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	257, // 139: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	162, // 140: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
-	166, // 141: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	257, // 142: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
-	142, // 143: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	170, // 144: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	257, // 145: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	172, // 146: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	173, // 147: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	173, // 148: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	173, // 149: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	173, // 150: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	170, // 151: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	172, // 152: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	170, // 153: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	172, // 154: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	172, // 155: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
-	58,  // 156: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
-	58,  // 157: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	198, // 158: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	199, // 159: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	198, // 160: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	199, // 161: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	198, // 162: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	199, // 163: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	87,  // 164: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
-	91,  // 165: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	257, // 166: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
-	200, // 167: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	231, // 168: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	202, // 169: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	203, // 170: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	205, // 171: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
-	204, // 172: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
-	206, // 173: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	257, // 174: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	211, // 175: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	212, // 176: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	209, // 177: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	211, // 178: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	257, // 179: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	257, // 180: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	257, // 181: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	254, // 182: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	215, // 183: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	19,  // 184: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 185: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	217, // 186: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	216, // 187: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	255, // 188: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	256, // 189: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	218, // 190: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	219, // 191: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	221, // 192: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	222, // 193: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	225, // 194: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	223, // 195: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	220, // 196: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	19,  // 197: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	248, // 198: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	223, // 199: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	232, // 200: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	237, // 201: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	237, // 202: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	235, // 203: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	236, // 204: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	240, // 205: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	256, // 206: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	240, // 207: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	246, // 208: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 209: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 210: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 211: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 212: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 213: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 214: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 215: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 216: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 217: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 218: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 219: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 220: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 221: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 222: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 223: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 224: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 225: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 226: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 227: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 228: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 229: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 230: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 231: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 232: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 233: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 234: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 235: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 236: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	89,  // 237: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	91,  // 238: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	93,  // 239: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	95,  // 240: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	97,  // 241: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	101, // 242: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	103, // 243: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	105, // 244: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	107, // 245: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	110, // 246: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	113, // 247: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	115, // 248: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	117, // 249: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	121, // 250: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	124, // 251: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	139, // 252: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	143, // 253: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	145, // 254: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	152, // 255: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	154, // 256: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	156, // 257: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	158, // 258: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	162, // 259: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	167, // 260: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	169, // 261: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	174, // 262: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	176, // 263: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	178, // 264: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	180, // 265: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	182, // 266: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	184, // 267: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	186, // 268: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	188, // 269: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	190, // 270: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	192, // 271: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	194, // 272: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	201, // 273: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	208, // 274: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	213, // 275: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	224, // 276: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	227, // 277: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	229, // 278: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	160, // 279: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	164, // 280: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	147, // 281: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	149, // 282: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	127, // 283: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	131, // 284: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
-	135, // 285: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	137, // 286: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	233, // 287: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	238, // 288: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	241, // 289: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	245, // 290: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	243, // 291: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	3,   // 292: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 293: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 294: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 295: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 296: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 297: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 298: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 299: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 300: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 301: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 302: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 303: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 304: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 305: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 306: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 307: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 308: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 309: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 310: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 311: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 312: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 313: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 314: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 315: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 316: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 317: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 318: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 319: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	90,  // 320: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	92,  // 321: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	94,  // 322: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	96,  // 323: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	98,  // 324: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	102, // 325: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	104, // 326: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	106, // 327: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	108, // 328: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	111, // 329: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	114, // 330: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	116, // 331: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	118, // 332: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	122, // 333: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	125, // 334: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	140, // 335: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	144, // 336: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	146, // 337: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	153, // 338: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	155, // 339: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	157, // 340: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	159, // 341: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	163, // 342: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	168, // 343: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	171, // 344: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	175, // 345: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	177, // 346: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	179, // 347: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	181, // 348: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	183, // 349: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	185, // 350: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	187, // 351: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	189, // 352: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	191, // 353: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	193, // 354: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	195, // 355: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	207, // 356: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	210, // 357: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	214, // 358: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	226, // 359: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	228, // 360: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	230, // 361: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	161, // 362: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	165, // 363: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	148, // 364: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	150, // 365: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	128, // 366: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	132, // 367: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
-	136, // 368: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	138, // 369: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	234, // 370: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	239, // 371: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	242, // 372: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	247, // 373: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	244, // 374: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	292, // [292:375] is the sub-list for method output_type
-	209, // [209:292] is the sub-list for method input_type
-	209, // [209:209] is the sub-list for extension type_name
-	209, // [209:209] is the sub-list for extension extendee
-	0,   // [0:209] is the sub-list for field type_name
+	133, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
+	258, // 109: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	258, // 110: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	258, // 111: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
+	258, // 112: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
+	129, // 113: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
+	134, // 114: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
+	130, // 115: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	133, // 116: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
+	129, // 117: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
+	258, // 118: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	257, // 119: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	123, // 120: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
+	123, // 121: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
+	257, // 122: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	142, // 123: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	257, // 124: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	257, // 125: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	143, // 126: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	257, // 127: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	257, // 128: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	257, // 129: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	257, // 130: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	143, // 131: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	143, // 132: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	257, // 133: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	143, // 134: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	152, // 135: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
+	142, // 136: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	142, // 137: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	258, // 138: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	258, // 139: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	143, // 140: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	258, // 141: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	159, // 142: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
+	258, // 143: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	163, // 144: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
+	167, // 145: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
+	258, // 146: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	143, // 147: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	171, // 148: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	258, // 149: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	173, // 150: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	174, // 151: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	174, // 152: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	174, // 153: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	174, // 154: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	171, // 155: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	173, // 156: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	171, // 157: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	173, // 158: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	173, // 159: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	58,  // 160: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	58,  // 161: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	199, // 162: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	200, // 163: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	199, // 164: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	200, // 165: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	199, // 166: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	200, // 167: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	87,  // 168: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
+	91,  // 169: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
+	258, // 170: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	201, // 171: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	232, // 172: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	203, // 173: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	204, // 174: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	206, // 175: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
+	205, // 176: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
+	207, // 177: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
+	258, // 178: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	212, // 179: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	213, // 180: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	210, // 181: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	212, // 182: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	258, // 183: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	258, // 184: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	258, // 185: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	255, // 186: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	216, // 187: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	19,  // 188: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 189: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	218, // 190: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	217, // 191: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	256, // 192: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	257, // 193: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	219, // 194: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	220, // 195: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	222, // 196: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	223, // 197: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	226, // 198: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	224, // 199: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	221, // 200: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	19,  // 201: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	249, // 202: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	224, // 203: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	233, // 204: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	238, // 205: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	238, // 206: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	236, // 207: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	237, // 208: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	241, // 209: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	257, // 210: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	241, // 211: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	247, // 212: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 213: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	22,  // 214: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	25,  // 215: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	29,  // 216: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	31,  // 217: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	33,  // 218: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	38,  // 219: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	36,  // 220: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	41,  // 221: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	43,  // 222: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	45,  // 223: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	47,  // 224: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	49,  // 225: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	51,  // 226: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	54,  // 227: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	59,  // 228: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	62,  // 229: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	64,  // 230: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	66,  // 231: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	69,  // 232: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	20,  // 233: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	71,  // 234: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	73,  // 235: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	75,  // 236: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	78,  // 237: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	80,  // 238: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	85,  // 239: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	87,  // 240: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	89,  // 241: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	91,  // 242: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	93,  // 243: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	95,  // 244: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	97,  // 245: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	101, // 246: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	103, // 247: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	105, // 248: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	107, // 249: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	110, // 250: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	113, // 251: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	115, // 252: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	117, // 253: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	121, // 254: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	124, // 255: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	140, // 256: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	144, // 257: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	146, // 258: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	153, // 259: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	155, // 260: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	157, // 261: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	159, // 262: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	163, // 263: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	168, // 264: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	170, // 265: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	175, // 266: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	177, // 267: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	179, // 268: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	181, // 269: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	183, // 270: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	185, // 271: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	187, // 272: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	189, // 273: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	191, // 274: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	193, // 275: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	195, // 276: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	202, // 277: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	209, // 278: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	214, // 279: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	225, // 280: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	228, // 281: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	230, // 282: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	161, // 283: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	165, // 284: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	148, // 285: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	150, // 286: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	127, // 287: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	131, // 288: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	136, // 289: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	138, // 290: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	234, // 291: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	239, // 292: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	242, // 293: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	246, // 294: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	244, // 295: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	3,   // 296: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	24,  // 297: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	28,  // 298: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	30,  // 299: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	32,  // 300: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	34,  // 301: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	39,  // 302: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	37,  // 303: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	42,  // 304: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	44,  // 305: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	46,  // 306: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	48,  // 307: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	50,  // 308: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	53,  // 309: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	56,  // 310: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	61,  // 311: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	63,  // 312: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	65,  // 313: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	67,  // 314: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	70,  // 315: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	21,  // 316: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	72,  // 317: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	74,  // 318: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	77,  // 319: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	79,  // 320: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	81,  // 321: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	86,  // 322: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	88,  // 323: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	90,  // 324: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	92,  // 325: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	94,  // 326: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	96,  // 327: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	98,  // 328: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	102, // 329: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	104, // 330: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	106, // 331: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	108, // 332: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	111, // 333: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	114, // 334: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	116, // 335: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	118, // 336: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	122, // 337: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	125, // 338: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	141, // 339: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	145, // 340: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	147, // 341: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	154, // 342: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	156, // 343: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	158, // 344: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	160, // 345: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	164, // 346: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	169, // 347: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	172, // 348: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	176, // 349: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	178, // 350: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	180, // 351: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	182, // 352: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	184, // 353: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	186, // 354: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	188, // 355: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	190, // 356: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	192, // 357: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	194, // 358: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	196, // 359: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	208, // 360: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	211, // 361: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	215, // 362: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	227, // 363: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	229, // 364: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	231, // 365: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	162, // 366: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	166, // 367: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	149, // 368: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	151, // 369: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	128, // 370: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	132, // 371: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	137, // 372: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	139, // 373: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	235, // 374: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	240, // 375: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	243, // 376: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	248, // 377: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	245, // 378: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	296, // [296:379] is the sub-list for method output_type
+	213, // [213:296] is the sub-list for method input_type
+	213, // [213:213] is the sub-list for extension type_name
+	213, // [213:213] is the sub-list for extension extendee
+	0,   // [0:213] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -18874,56 +19027,56 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[126].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{
 		(*ChangeAlarmRequest_Retry)(nil),
 		(*ChangeAlarmRequest_Set)(nil),
 		(*ChangeAlarmRequest_Cancel)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[139].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[143].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[145].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[160].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[165].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[168].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[170].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[141].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[157].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[169].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[184].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[197].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[172].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[198].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[199].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[201].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[204].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[200].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[208].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[210].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[213].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[215].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[218].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[220].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[223].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[206].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[209].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[211].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[216].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[219].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[221].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[229].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[231].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[230].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[239].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[243].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[233].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[240].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   254,
+			NumMessages:   255,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

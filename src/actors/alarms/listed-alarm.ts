@@ -1,7 +1,11 @@
 // An alarm as operators see it.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
-import { AlarmPhase, type AlarmStatusSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  AlarmPhase,
+  type AlarmStatusSchema,
+  type RunningStep,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_ERROR_CHARACTERS } from "../../messaging/service-bounds.ts";
 import { healthOf, LATE_ALARM_MS, type StoredAlarm } from "./stored-alarm.ts";
 import { truncate } from "../../runtime/truncate.ts";
@@ -52,6 +56,19 @@ export function listedAlarmOf(
 
 export function isOverdue({ at }: StoredAlarm, now: number): boolean {
   return at !== undefined && at < now - LATE_ALARM_MS;
+}
+
+/** Marks each alarm whose handler is among the running `steps`. */
+export function alarmsToWire(
+  alarms: readonly ListedAlarm[],
+  steps: readonly RunningStep[],
+): MessageInitShape<typeof AlarmStatusSchema>[] {
+  const handlers = steps.filter(({ kind, stage }) => kind === "alarm" && stage === "handler");
+  const byKey = Map.groupBy(handlers, ({ key }) => key);
+  return alarms.map((alarm) => ({
+    ...alarmToWire(alarm),
+    running: byKey.get(alarm.key)?.find(({ name }) => name === alarm.name),
+  }));
 }
 
 export function alarmToWire({

@@ -41,6 +41,8 @@ export interface StoredAlarm {
   readonly unhandled?: number;
   /** The error of the last failed attempt. */
   readonly error?: string;
+  /** W3C `traceparent` of the step that has set the alarm, if its trace was sampled. 0.11.0 ignores and drops it. */
+  readonly setBy?: string;
 }
 
 /** A key's named alarms, by name. Their row has them as one JSON object. */
@@ -59,6 +61,11 @@ export function parseNamedAlarms(value: string): NamedAlarms {
 
 export function formatNamedAlarms(alarms: NamedAlarms): string {
   return JSON.stringify(Object.fromEntries(alarms));
+}
+
+/** The fields that all attempts of an alarm keep. */
+export function causeOf({ setBy }: { readonly setBy?: unknown }): Pick<StoredAlarm, "setBy"> {
+  return typeof setBy === "string" && TRACEPARENT.test(setBy) ? { setBy } : {};
 }
 
 /** Number of the alarm's failures. A last attempt without a result does not count, since it may still run. */
@@ -82,13 +89,14 @@ export function healthOf(alarm: StoredAlarm): "healthy" | "retrying" | "failed" 
  * as the same object.
  */
 export function retriedAlarm(alarm: StoredAlarm, now: number): StoredAlarm {
-  if (healthOf(alarm) === "failed") return { at: now };
+  if (healthOf(alarm) === "failed") return { at: now, ...causeOf(alarm) };
   const isPaused = failuresOf(alarm) > 0 && (alarm.at ?? 0) > now;
   return isPaused ? { ...alarm, at: now } : alarm;
 }
 
 /** The name under which a damaged entry without a name is shown. It is no valid name, so it matches no handler. */
 const NO_NAME = "?";
+const TRACEPARENT = /^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/;
 const MAX_DATE_MS = Date.UTC(9999, 11, 31);
 
 function alarmOfFields(fields: unknown): StoredAlarm {
@@ -105,6 +113,7 @@ function alarmOfFields(fields: unknown): StoredAlarm {
     ...(isCount(undecided) && { undecided }),
     ...(isCount(unhandled) && { unhandled }),
     ...(typeof error === "string" && { error }),
+    ...causeOf(fields as object),
   };
 }
 

@@ -126,6 +126,7 @@ export class QueuedAttempts {
   ): Promise<CallResult> {
     const { runtime, inbox, keys, dueAlarms, outages } = this.options;
     const { owned, memory } = turn;
+    turn.setWork({ isQueued: true, id });
     const waiting = memory.reserve(prefix, MESSAGE_COPIES * MAX_QUEUED_MESSAGE_BYTES);
     if (waiting !== undefined) await waiting;
     const since = runtime.clock.now();
@@ -201,6 +202,7 @@ export class QueuedAttempts {
   async #attempt(attempt: Attempt): Promise<CallResult> {
     const { deciding, runner, outages } = this.options;
     const { turn, prefix, row } = attempt;
+    turn.setWork({ isQueued: true, id: row.call.id, data: row.call.message });
     using unused = new DisposableStack();
     const slot = unused.use(await this.#takeSlot(attempt));
     if (slot === null) return againIn(WAIT_MS.min);

@@ -8,7 +8,7 @@ import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/values/json-d
 import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";
-import type { NamedAlarms, StoredAlarm } from "../alarms/stored-alarm.ts";
+import { causeOf, type NamedAlarms, type StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
 /** The state for a step. Throws `handler_failed` if a put that bypassed the handler has made it too large. */
@@ -39,7 +39,12 @@ export function keyChangeOf(
   }
   const newState = outcome.delete ? null : outcome.state;
   const state = newState === stored.state.value ? undefined : newState;
-  const alarm = alarmAfter(outcome.delete ? CANCELLATION : outcome, stored.alarm.value, now);
+  const alarm = alarmAfter(
+    outcome.delete ? CANCELLATION : outcome,
+    stored.alarm.value,
+    now,
+    outcome.traceparent,
+  );
   const named = namedAlarmsAfter(outcome, stored.named?.value ?? null, now);
   const isSame = state === undefined && alarm === undefined && named === undefined;
   return isSame ? null : { state, alarm, named };
@@ -61,9 +66,10 @@ function alarmAfter(
   { alarmInMs, alarmAtMs, cancelAlarm }: AlarmChange,
   before: StoredAlarm | null,
   now: number,
+  setBy: string | undefined,
 ): StoredAlarm | null | undefined {
   const at = alarmAtMs ?? (alarmInMs === undefined ? undefined : now + Math.max(0, alarmInMs));
-  if (at !== undefined) return alarmSetTo(at, before, now);
+  if (at !== undefined) return alarmSetTo(at, before, now, causeOf({ setBy }));
   return cancelAlarm && before !== null ? null : undefined;
 }
 
@@ -76,7 +82,7 @@ function namedAlarmsAfter(
   if (outcome.delete) return before === null ? undefined : null;
   let after: Map<string, StoredAlarm> | undefined;
   for (const change of outcome.namedAlarms ?? []) {
-    const alarm = alarmAfter(change, before?.get(change.name) ?? null, now);
+    const alarm = alarmAfter(change, before?.get(change.name) ?? null, now, outcome.traceparent);
     if (alarm === undefined) continue;
     after ??= new Map(before);
     if (alarm === null) after.delete(change.name);
@@ -95,13 +101,14 @@ function alarmSetTo(
   time: number,
   before: StoredAlarm | null,
   now: number,
+  cause: Pick<StoredAlarm, "setBy">,
 ): StoredAlarm | undefined {
   if (before?.at !== undefined && before.attempts !== undefined) {
-    if (time > now) return { at: Math.ceil(time) };
+    if (time > now) return { at: Math.ceil(time), ...cause };
     return time > before.at ? { ...before, at: Math.ceil(time) } : undefined;
   }
   const at = Math.ceil(Math.max(time, Math.min(now, before?.at ?? now)));
-  return at === before?.at ? undefined : { at };
+  return at === before?.at ? undefined : { at, ...cause };
 }
 
 /** The rule that the outcome breaks, with its fix; null if it is valid. */

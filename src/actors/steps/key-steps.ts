@@ -23,6 +23,7 @@ import type { AlarmCue } from "../alarms/attempts/attempt-plan.ts";
 import { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
 import { DueAlarms } from "../alarms/attempts/due-alarms.ts";
 import { QueuedAttempts } from "../inbox/queued-attempts.ts";
+import { HandlerCalls } from "./handler-calls.ts";
 import { MessageSteps } from "./message-steps.ts";
 import { Outages } from "../alarms/attempts/outages.ts";
 import { StateVersions } from "./state-versions.ts";
@@ -82,6 +83,7 @@ export class KeySteps {
   readonly ownedActors: OwnedActors;
   /** Undefined if the store has no queued calls. */
   readonly queuedAttempts: QueuedAttempts | undefined;
+  readonly handlerCalls: HandlerCalls;
   readonly #keys: StoredKeys;
   readonly #messages: MessageSteps;
   readonly #alarms: AlarmAttempts;
@@ -106,7 +108,19 @@ export class KeySteps {
     const versions = new StateVersions(runner);
     const deciding = new DecidingAttempts(clock, options.shutdown, runner.isolatesAttempts);
     const outages = new Outages(clock, () => owners.shardHolder.outageAt);
-    const shared = { ...options, clock, keys: this.#keys, runner, versions, deciding, outages };
+    const { durations } = options.metrics;
+    const handlerCalls = new HandlerCalls({ ...options, clock, runner, durations });
+    this.handlerCalls = handlerCalls;
+    const shared = {
+      ...options,
+      handlerCalls,
+      clock,
+      keys: this.#keys,
+      runner,
+      versions,
+      deciding,
+      outages,
+    };
     this.#slots = new AlarmSlots(clock, runner, () => log.statePrefixes.all());
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });

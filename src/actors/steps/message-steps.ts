@@ -1,5 +1,5 @@
 // A call with an id stores its result in a record, and a retry with the same id gets that result without a step.
-import type { StepOutcome } from "../../api/step-runner.ts";
+import type { StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { BulkTurnstile } from "../../concurrency/bulk-turnstile.ts";
 import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
 import { checkBytes } from "../../limits.ts";
@@ -20,7 +20,7 @@ import {
   noResultError,
 } from "../../owners/step-errors.ts";
 import type { StepEnd, StepMetrics } from "./step-metrics.ts";
-import { runInSpan, type TracedRunner } from "./step-spans.ts";
+import type { HandlerCalls } from "./handler-calls.ts";
 import type { StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
 
@@ -36,7 +36,9 @@ const MAX_RUNS = 3;
 const BULK_STEP_BYTES = 16 * 1024;
 const IGNORED_REPLY = new Uint8Array();
 
-export interface MessageStepsOptions extends TracedRunner {
+export interface MessageStepsOptions {
+  readonly runner: StepRunner;
+  readonly handlerCalls: HandlerCalls;
   readonly clock: Clock;
   readonly keys: StoredKeys;
   readonly versions: StateVersions;
@@ -203,7 +205,7 @@ export class MessageSteps {
     };
     let outcome: StepOutcome | HedgerowError;
     try {
-      outcome = await runInSpan(this.options, request, context);
+      outcome = await this.options.handlerCalls.run(request, context);
     } catch (thrown) {
       // Throw before `checkWanted`, which would report `moved` for a dead process. The sender would then retry at the
       // next owner, and a message that has killed this process would kill that one too.

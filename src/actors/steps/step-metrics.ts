@@ -1,5 +1,6 @@
 import { Histogram } from "../../observe/call-counts.ts";
 import { by, type Family, metrics } from "../../observe/families.ts";
+import { StepDurations } from "./step-durations.ts";
 
 /**
  * Upper bounds of the buckets in seconds: from an alarm's usual delay in a healthy cluster to its delay in an outage
@@ -36,6 +37,7 @@ export class StepMetrics {
     postponed: 0,
     stopped: 0,
   };
+  readonly durations = new StepDurations();
   /** Seconds from an alarm's time to the start of its first attempt. */
   readonly alarmDelays = new Histogram(DELAY_BOUNDS);
   /** Number of steps that have stored a state near the limit of its size. */
@@ -56,6 +58,8 @@ export class StepMetrics {
     return metrics`
       counter hedgerow_steps_total ${steps}
         Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+      histogram hedgerow_step_duration_seconds ${this.durations.samples()}
+        Time of the handlers of this owner's steps, with the wait for a worker, by prefix, kind and method or alarm.
       counter hedgerow_repeated_calls_total ${this.repeatedCalls}
         Calls with an id that have got the result of an earlier call, without a step.
       counter hedgerow_queued_calls_total ${by("outcome", this.queuedCalls)}

@@ -5,6 +5,7 @@ import type {
   AlarmStatus,
   ListQueuedCallsResponse,
   QueuedCallStatus,
+  RunningStep,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
 import { withClient } from "../client.ts";
@@ -15,6 +16,15 @@ import { entryJson } from "../keys/entry-output.ts";
 import { keyText, printJson, table } from "../output.ts";
 import { timeCell } from "../schedules/run-output.ts";
 import { ACTOR_OPERAND } from "./operands.ts";
+import {
+  missingStepsNote,
+  problemJson,
+  problemText,
+  readRunningSteps,
+  silentNodesOf,
+  stepJson,
+  stepsTable,
+} from "./running-steps.ts";
 
 const SHOWN_CALLS = 10;
 
@@ -22,13 +32,22 @@ export default command({
   operands: ACTOR_OPERAND,
   flags: CLIENT_FLAGS,
   async run(context, config, [key = ""]) {
-    const [{ state, alarms, owner, declared }, queued] = await withClient(
-      context,
-      config,
-      async (client, hints) =>
-        [await client.getActor({ key }), await readFirstCalls(hints, key)] as const,
-    );
-    if (state === undefined && alarms.length === 0 && queued.calls.length === 0) {
+    const [[actor, cluster], queued] = await withClient(context, config, async (client, hints) => {
+      // Only the cluster's view has the silent nodes that have dropped out of the member list.
+      const seen = await Promise.all([
+        client.getActor({ key }),
+        readRunningSteps(client, { prefix: key, limit: 1 }),
+      ]);
+      return [seen, await readFirstCalls(hints, key)] as const;
+    });
+    const { state, alarms, owner, declared, running } = actor;
+    const named = new Set(silentNodesOf(actor));
+    const problems = [
+      ...cluster.problems.filter(({ node }) => node !== "" && !named.has(node)),
+      ...actor.problems,
+    ];
+    if (state === undefined && alarms.length + queued.calls.length + running.length === 0) {
+      for (const each of problems) context.stderr.write(`warning: ${oneLine(problemText(each))}\n`);
       const problem = `${JSON.stringify(key)} has no state`;
       const advice = queued.warning ?? 'give a key that "hedgerow keys" lists';
       throw new HedgerowError("not_found", `${problem}: ${advice}`);
@@ -40,18 +59,24 @@ export default command({
         alarms: alarms.map(alarmJson),
         owner: owner || null,
         declaredAlarms: declared?.names ?? null,
+        ...(running.length > 0 && { running: running.map(stepJson) }),
+        ...(problems.length > 0 && { problems: problems.map(problemJson) }),
         ...(queued.calls.length > 0 && { firstQueuedCalls: queued.calls.map(callJson) }),
       });
     } else {
+      const note = missingStepsNote(actor);
       const facts = table([
         ["key", keyText(key)],
         ["owner", owner || "none"],
         ["written", timeCell(state?.timestamp)],
         ["version", state?.version ?? "-"],
         ["state", state?.value ?? "none"],
+        ...problems.map((each) => ["warning", problemText(each)]),
+        ...(note === null ? [] : [["note", note]]),
       ]);
+      const steps = running.length === 0 ? "" : `${stepsTable(running)}\n`;
       context.stdout.write(
-        `${facts}\n${alarms.length === 0 ? "no alarms\n" : alarmsTable(alarms)}`,
+        `${facts}\n${steps}${alarms.length === 0 ? "no alarms\n" : alarmsTable(alarms)}`,
       );
       const unset = declared?.names.filter(
         (name) => !alarms.some((set) => (set.name ?? "") === name),
@@ -60,7 +85,7 @@ export default command({
         const names = oneLine(unset.map(nameCell).join(", "));
         context.stdout.write(`\ndeclared, but not set: ${names}\n`);
       }
-      if (queued.calls.length > 0) context.stdout.write(`\n${callsTable(queued.calls)}`);
+      if (queued.calls.length > 0) context.stdout.write(`\n${callsTable(queued.calls, running)}`);
       if (queued.next !== "")
         context.stdout.write('"hedgerow inbox calls" lists the later calls\n');
     }
@@ -83,8 +108,12 @@ async function readFirstCalls(
   }
 }
 
-function callsTable(calls: readonly QueuedCallStatus[]): string {
-  const rows = [{ ...CALL_COLUMNS, id: "QUEUED CALL" }, ...calls.map(callCells)];
+function callsTable(calls: readonly QueuedCallStatus[], running: readonly RunningStep[]): string {
+  const cellsOf = (call: QueuedCallStatus) => {
+    const runs = running.some(({ id, stage }) => id === call.id && stage === "handler");
+    return callCells(runs ? { ...call, phase: "running" } : call);
+  };
+  const rows = [{ ...CALL_COLUMNS, id: "QUEUED CALL" }, ...calls.map(cellsOf)];
   return table(rows.map((row) => Object.values(row)));
 }
 

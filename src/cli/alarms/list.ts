@@ -3,8 +3,10 @@ import {
   type AlarmCountsResponse,
   AlarmPhase,
   type AlarmStatus,
+  type RunningStep,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { prefixesOverlap } from "../../keys/state-prefixes/prefix-checks.ts";
+import { isNotable, readRunningSteps, stepJson, stepsTable } from "../actor/running-steps.ts";
 import { type HedgerowClient, withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -59,12 +61,14 @@ export default command({
         prefixes.length === 0
           ? { prefixes: [], partial: false }
           : await readCounts(context, client, prefix);
+      const running = prefixes.length === 0 ? [] : await readRunning(client, prefix);
       const selection = selectionOf(config);
       const pages = readAlarms(client, prefix, selection);
       if (json) {
         printJson(stdout, {
           prefixes: counts?.prefixes.map(alarmCountsJson) ?? null,
           partial: counts?.partial ?? true,
+          ...(running.length > 0 && { running: running.map(stepJson) }),
           alarms: (await Array.fromAsync(pages)).flat().map(alarmJson),
         });
       } else {
@@ -72,6 +76,7 @@ export default command({
         if (counts?.prefixes.length) stdout.write(`${alarmCountsTable(counts.prefixes)}\n`);
         const causes = counts?.prefixes.flatMap(lateCauseLines) ?? [];
         if (causes.length > 0) stdout.write(`${table(causes.map((line) => [line]))}\n`);
+        if (running.length > 0) stdout.write(`${stepsTable(running)}\n`);
         if (counts?.partial)
           stderr.write("the counts are estimates: the leader does not have all alarms in memory\n");
         const names = [
@@ -120,6 +125,12 @@ async function readCounts(
     stderr.write(errorLine("hedgerow alarms", error));
     return null;
   }
+}
+
+/** The oldest running alarms, and the other steps that have run for a while. Those delay the alarms of their keys. */
+async function readRunning(client: HedgerowClient, prefix: string): Promise<RunningStep[]> {
+  const { steps } = await readRunningSteps(client, { prefix });
+  return steps.filter((step) => step.kind === "alarm" || isNotable(step));
 }
 
 async function* readAlarms(

@@ -1,5 +1,14 @@
 import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
 import { HOLD_FIX, HOLD_PROBLEM } from "../../store/restore-hold.ts";
+import {
+  isNotable,
+  missingStepsNote,
+  problemJson,
+  readRunningSteps,
+  silentNodesOf,
+  stepJson,
+  stepsTable,
+} from "../actor/running-steps.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
@@ -22,8 +31,11 @@ import {
 export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
-    const status = await withClient(context, config, (client) =>
-      client.status({ askReadiness: true, askProcesses: true }),
+    const [status, view] = await withClient(context, config, (client) =>
+      Promise.all([
+        client.status({ askReadiness: true, askProcesses: true }),
+        readRunningSteps(client),
+      ]),
     );
     const {
       node,
@@ -57,14 +69,19 @@ export default command({
         ...(attach && { attach: attachReportJson(attach) }),
         ...(workers && { workers: workerReportJson(workers) }),
         ...(gaps.length > 0 && { handlerGaps: gaps }),
+        ...(view.count > 0 && { steps: { count: view.count, oldest: view.steps.map(stepJson) } }),
+        ...(view.problems.length > 0 && { problems: view.problems.map(problemJson) }),
       });
       return;
     }
+    const silent = silentNodesOf(view);
+    const note = attach || workers || view.count > 0 ? missingStepsNote(view) : null;
     const warnings = [
       status.restoreHold ? [HOLD_PROBLEM, HOLD_FIX] : null,
+      ...view.problems.map(({ problem, fix }) => [problem, fix]),
       ownerlessKeysProblem(status),
       ...cutLinkProblems(workers?.cutLinks ?? []),
-      ...(workers?.prefixes.map((prefix) => noWorkerProblem(prefix, attach)) ?? []),
+      ...(workers?.prefixes.map((prefix) => noWorkerProblem(prefix, attach, silent)) ?? []),
     ].filter((warning) => warning !== null);
     context.stdout.write(
       table([
@@ -80,6 +97,8 @@ export default command({
           gap.cause === "rollout" ? "note" : "warning",
           `${gap.problem}: ${gap.fix}`,
         ]),
+        ...(note === null ? [] : [["note", note]]),
+        ...(view.count === 0 ? [] : [["steps", `${view.count} running`]]),
         ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );
@@ -88,5 +107,7 @@ export default command({
     if (sidecars !== undefined)
       context.stdout.write(`\n${table(attachReportRows(withOneLeader(sidecars, leader)))}`);
     if (workers?.prefixes.length) context.stdout.write(`\n${table(workerReportRows(workers))}`);
+    const steps = view.steps.filter(isNotable);
+    if (steps.length > 0) context.stdout.write(`\n${stepsTable(steps)}`);
   },
 });

@@ -44,17 +44,22 @@ export function withoutWorkerNodes(report: AttachReport | undefined): AttachRepo
   return report && nodes.some(({ error }) => error === "") ? { ...report, nodes } : undefined;
 }
 
-/** null if a process serves the prefix. `attach` shows the nodes that have not responded, whose processes are unknown. */
+/**
+ * null if a process serves the prefix. The processes of a node that has not responded are unknown: `attach` has such
+ * members, and `silentNodes` also former ones.
+ */
 export function noWorkerProblem(
   { prefix, versions, hasSidecars }: PrefixWorkers,
   attach: AttachReport | undefined,
+  silentNodes: readonly string[],
 ): Problem | null {
   if (versions.length > 0 || hasSidecars) return null;
-  const silent = attach?.nodes.flatMap(({ address, error }) => (error === "" ? [] : address)) ?? [];
+  const failed = attach?.nodes.flatMap(({ address, error }) => (error === "" ? [] : address)) ?? [];
+  const silent = [...new Set([...failed, ...silentNodes])];
   if (silent.length > 0)
     return [
       `${prefix} has no known worker, and ${addressList(silent)} did not respond`,
-      "try again, and if a node stays silent, check that it runs",
+      "resume or restart that node, since it may have the workers; if it is gone, check that the service runs, and has the address of another node",
     ];
   return [
     `${prefix} has no worker, so its calls fail, and its alarms and queued calls wait`,
@@ -69,7 +74,7 @@ export function cutLinkProblems(links: readonly CutLink[]): Problem[] {
     const verb = owners.length === 1 ? "does" : "do";
     return [
       `${addressList(owners)} ${verb} not reach the workers of ${home}`,
-      "check that this node runs, and open the peer port between them in firewalls and network policies",
+      "unless that node is silent, open the peer port between them in firewalls and network policies",
     ];
   });
 }

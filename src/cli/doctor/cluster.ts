@@ -4,6 +4,7 @@ import type {
   NodeReport,
   ProcessLimits,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { SILENT_FIX } from "../../actors/admin/step-problems.ts";
 import { isUnsupported, LAST_RELEASE } from "../../members/release-guard.ts";
 import { sharedAddressProblem } from "../../leader/network-problems.ts";
 import { flagName } from "../flag.ts";
@@ -60,7 +61,9 @@ function checkReach(asked: string, nodes: readonly NodeReport[]): Finding[] {
     const fix = "check its network, and the firewalls and network policies for the peer port";
     return [failed("members", problem, fix)];
   }
-  return silent.map(({ address, reachedBy }) => {
+  return silent.map(({ address, error, reachedBy }) => {
+    if (reachedBy.length === 0 && error === "timeout")
+      return failed("members", `the node ${address} is silent`, SILENT_FIX);
     if (reachedBy.length === 0)
       return failed("members", `no node reaches ${address}`, "check that it runs, and its log");
     const problem = `${asked} does not reach ${address}, which answers ${list(reachedBy)}`;

@@ -1,11 +1,16 @@
 import { HedgerowError } from "../../errors.ts";
-import type { NodeSettings, StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  ListRunningStepsResponse,
+  NodeSettings,
+  StatusResponse,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type Finding, findingRow, passed } from "../../observe/finding.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { StoreReport } from "../../store/adapter.ts";
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { describeZoneRules } from "../../schedules/zone-rules.ts";
+import { readRunningSteps, silentNodesOf } from "../actor/running-steps.ts";
 import { OpenServers, type ServerChoice } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -26,6 +31,7 @@ import {
 import { checkProcesses } from "./processes.ts";
 import { checkRestoreHold } from "./restore-hold.ts";
 import { checkSharedSchedules } from "./schedules.ts";
+import { checkSteps } from "./steps.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
 import { checkScopes, checkTokens } from "./tokens.ts";
 import { checkWorkers } from "./workers.ts";
@@ -75,7 +81,10 @@ export default command({
     const node = new AskedNode(context, config);
     const running = await node.readStatus(node.isLocal ? ASK_TIMEOUT_MS : ASK_MEMBERS_TIMEOUT_MS);
     if (running?.scope !== undefined) throw scopeError(running.scope);
-    const answered = running && (await node.readStatus(ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER));
+    const [answered, steps] = await Promise.all([
+      running && node.readStatus(ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER),
+      running && asking.race(readNodeSteps(context, node.choice)),
+    ]);
     const members = running?.members.map(({ address }) => address) ?? [];
     const target = { ...storeOf(config, running?.settings), leaseMs: config.lease, members };
     // Another node's store may be a file of its machine, or need a password.
@@ -110,7 +119,8 @@ export default command({
       ...(await checkScopes(config)),
       ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
       ...checkProcesses(answered),
-      ...checkWorkers(answered),
+      ...checkWorkers(answered, steps === null ? [] : silentNodesOf(steps)),
+      ...checkSteps(steps, answered?.cluster?.nodes ?? []),
       ...(running === null ? [] : await asking.race(checkNodeAlarms(context, node.choice))),
       ...(canReadStore ? await asking.race(checkInbox(context, node.choice, isHeld)) : []),
       ...(canReadStore ? await asking.race(checkSharedSchedules(context, node.choice)) : []),
@@ -164,4 +174,12 @@ function storeOf(
 async function checkNodeAlarms(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
   await using node = await OpenServers.open(context, choice);
   return await checkAlarms(node.client({ retries: 0 }));
+}
+
+async function readNodeSteps(
+  context: CliContext,
+  choice: ServerChoice,
+): Promise<ListRunningStepsResponse> {
+  await using node = await OpenServers.open(context, choice);
+  return await readRunningSteps(node.client({ retries: 0 }));
 }

@@ -7,21 +7,28 @@ const CHECK = "workers";
 type Status = Pick<StatusResponse, "workers" | "attach" | "members">;
 
 /** Checks that each state prefix has a worker, and that the owners reach all workers. Without `--workers` it has no findings. */
-export function checkWorkers(status: Status | null): Finding[] {
+export function checkWorkers(
+  status: Status | null,
+  silentNodes: readonly string[] = [],
+): Finding[] {
   if (status?.workers === undefined) return [];
   const { prefixes, cutLinks } = status.workers;
   return [
     ...cutLinkProblems(cutLinks).map((problem) => failed(CHECK, ...problem)),
     ...checkFlag(status),
-    ...prefixes.map((prefix) => checkPrefix(prefix, status)),
+    ...prefixes.map((prefix) => checkPrefix(prefix, status, silentNodes)),
     ...(prefixes.length === 0 ? [passed(CHECK, "none, and no state prefix needs any")] : []),
   ];
 }
 
 /** Only a warning, since the nodes start before their services. The checks of alarms and the inbox fail once work is late. */
-function checkPrefix(workers: PrefixWorkers, { attach }: Status): Finding {
+function checkPrefix(
+  workers: PrefixWorkers,
+  { attach }: Status,
+  silentNodes: readonly string[],
+): Finding {
   const { prefix, versions, hasSidecars } = workers;
-  const problem = noWorkerProblem(workers, attach);
+  const problem = noWorkerProblem(workers, attach, silentNodes);
   if (problem !== null) return passed(CHECK, `warning: ${problem.join(": ")}`);
   const counts = versions.map(({ version, count }) => `${count} of version ${version}`);
   const sidecars = hasSidecars ? ["processes with a node of their own"] : [];

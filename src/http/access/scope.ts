@@ -97,6 +97,8 @@ export class Scope {
   readonly mayWrite: boolean;
   /** The name, and the prefixes under which the scope may write all names. */
   readonly writes: { readonly name: string; readonly prefixes: string[] };
+  /** The prefixes and the single names that the scope may read. */
+  readonly reads: { readonly prefixes: string[]; readonly keys: string[] };
   readonly #names = new Map<string, Set<Right>>();
   readonly #prefixes = new Map<string, Set<Right>>();
   /** The distinct lengths of the prefixes. */
@@ -114,6 +116,11 @@ export class Scope {
     this.mayWrite = entries.some(({ right }) => right === "write");
     const written = entries.filter(({ right, isPrefix }) => right === "write" && isPrefix);
     this.writes = { name, prefixes: written.map(({ text }) => text) };
+    const read = entries.filter(({ right }) => includes(right, "read"));
+    this.reads = {
+      prefixes: read.flatMap(({ text, isPrefix }) => (isPrefix ? text : [])),
+      keys: read.flatMap(({ text, isPrefix }) => (isPrefix ? [] : text)),
+    };
     for (const { right, text, isPrefix } of entries) {
       const known = isPrefix ? this.#prefixes : this.#names;
       const included = RIGHTS.filter((needed) => includes(right, needed));

@@ -139,6 +139,8 @@ export const SCOPED_METHODS: {
   watchAttachment: { attachment: attaches },
   finishDeliveries: { attachment: attaches },
   detach: { attachment: attaches },
+  // The handler selects the scope's keys, before it applies the limit.
+  listRunningSteps: {},
   // `visibleResponse` reduces these.
   status: {},
   schedules: {},

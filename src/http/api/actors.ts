@@ -1,30 +1,52 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { SEES_ALL, type StepViewer } from "../../actors/admin/cluster-steps.ts";
+import { findStepProblems } from "../../actors/admin/step-problems.ts";
 import { ActorService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { ClientParts } from "../../node/client-parts.ts";
 import type { LogFields } from "../../observe/logger.ts";
-import { MAX_NAME_BYTES } from "../../limits.ts";
+import { checkText, MAX_KEY_BYTES, MAX_NAME_BYTES } from "../../limits.ts";
 import { withPassedCallers } from "../../owners/callers.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
-import { alarmToWire } from "../../actors/alarms/listed-alarm.ts";
+import { alarmsToWire } from "../../actors/alarms/listed-alarm.ts";
+import type { RevocableCalls } from "../access/revocable-calls.ts";
 import { entryToWire } from "./log-reads.ts";
 import { lastValidTimeOf } from "./log-writes.ts";
 
-const { getActor, changeAlarm, eraseActor } = ActorService.method;
+const { getActor, listRunningSteps, changeAlarm, eraseActor } = ActorService.method;
 
 /** Handlers that show, repair and erase one actor. `callerOf` gives a client's address and scope, for the log. */
 export function actorRoutes(
-  parts: Pick<ClientParts, "actors" | "alarms" | "logger">,
+  parts: Pick<ClientParts, "actors" | "alarms" | "logger" | "runningSteps">,
   callerOf: (call: ServedCall) => LogFields,
+  revocable: RevocableCalls | null = null,
 ): PeerRoute[] {
+  // Only a scope that may serve a key sees the names of its workers, as in `Status`.
+  const viewerOf = (method: DescMethod, request: unknown, { headers }: ServedCall): StepViewer => {
+    const scope = revocable?.checkAccess({ method, request, headers }) ?? null;
+    if (scope === null) return SEES_ALL;
+    return { readable: scope.reads, seesWorkerOf: (key) => scope.covers("write", key) };
+  };
   return [
-    serve(getActor, async ({ key }, call) => {
-      const { state, alarmRows, owner, declared } = await parts.actors.get(key, call);
+    serve(getActor, async (request, call) => {
+      const { key } = request;
+      const [{ state, alarmRows, owner, declared }, { steps, unreported }] = await Promise.all([
+        parts.actors.get(key, call),
+        parts.runningSteps.ofKeys([key], viewerOf(getActor, request, call), call),
+      ]);
       const alarms = (await parts.alarms?.admin.describe(alarmRows)) ?? [];
       return {
         state: state === null ? undefined : entryToWire(state),
-        alarms: alarms.map(alarmToWire),
+        alarms: alarmsToWire(alarms, steps),
         owner: owner ?? "",
         declared: declared === null ? undefined : { names: declared },
+        running: steps,
+        unreported,
+        problems: findStepProblems({ steps, unreported, fullWorkers: [] }),
       };
+    }),
+    serve(listRunningSteps, (request, call) => {
+      checkText("listRunningSteps: the prefix", request.prefix, MAX_KEY_BYTES);
+      return parts.runningSteps.list(request, viewerOf(listRunningSteps, request, call), call);
     }),
     serve(changeAlarm, (request, call) => {
       const { key, name, change } = request;

@@ -1,16 +1,21 @@
+import { SEES_ALL } from "../../actors/admin/cluster-steps.ts";
 import { usageError } from "../../errors.ts";
 import { type AlarmPhase, HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/client-parts.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
-import { type AlarmPhaseName, alarmToWire, WIRE_PHASES } from "../../actors/alarms/listed-alarm.ts";
+import {
+  type AlarmPhaseName,
+  alarmsToWire,
+  WIRE_PHASES,
+} from "../../actors/alarms/listed-alarm.ts";
 import { checkChangedPrefix } from "./check-changed-prefix.ts";
 
 const { method } = HedgerowService;
 
 /** Handlers that count, list and retry alarms. A node without a log table has none. `callerOf` gives a client's address. */
 export function alarmRoutes(
-  parts: Pick<ClientParts, "alarms" | "logger" | "statePrefixes">,
+  parts: Pick<ClientParts, "alarms" | "logger" | "runningSteps" | "statePrefixes">,
   callerOf: (call: ServedCall) => string,
 ): PeerRoute[] {
   return [
@@ -19,7 +24,10 @@ export function alarmRoutes(
       const query = { prefix, after, limit, retrying, phases: phases.map(phaseFromWire) };
       if (parts.alarms === null) return {};
       const { alarms, next } = await parts.alarms.admin.list(query, call);
-      return { alarms: alarms.map(alarmToWire), next };
+      // An attempt is stored before it runs.
+      const begun = new Set(alarms.flatMap(({ key, attempts }) => (attempts > 0 ? key : [])));
+      const { steps } = await parts.runningSteps.ofKeys([...begun], SEES_ALL, call);
+      return { alarms: alarmsToWire(alarms, steps), next };
     }),
     serve(method.retryAlarms, async ({ prefix, after, partial }, call) => {
       checkChangedPrefix("retryAlarms", { prefix, partial }, parts);

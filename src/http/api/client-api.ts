@@ -218,7 +218,7 @@ export function createClientApi(
     serve(methods.spillClose, (request) => spillClose(node, request)),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     ...operatorRoutes(parts, operatorOf),
-    ...actorRoutes(parts, operatorOf),
+    ...actorRoutes(parts, operatorOf, revocable),
     ...inboxRoutes(parts, operatorOf),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts, revocable),

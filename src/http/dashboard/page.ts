@@ -104,6 +104,10 @@ const SCHEDULES = `
 const ACTORS = `
   <p id="alarms-note" class="reason warn wide" role="status"></p>
   <p id="alarms-error" class="reason bad wide" role="status"></p>
+  <section id="running" class="wide" aria-label="Running steps" hidden>
+    <div class="title"><h2>Running steps</h2><small id="running-note"></small></div>
+    ${table("running-steps", "Table of running steps", "Key", "Step", "Stage", "Age", "Process", "Waiting calls")}
+  </section>
   <section id="inbox" class="wide" aria-label="Queued calls" hidden></section>
   <div id="alarm-prefixes" class="view wide"></div>`;
 
@@ -136,6 +140,7 @@ const KEYS = `
         <button id="discard" type="button">Discard</button>
       </div>
     </form>
+    <div id="actor-steps"></div>
     <div id="actor-calls"></div>
     <div id="actor-alarms"></div>
     <div id="history">

@@ -30,6 +30,7 @@ import * as processes from "./browser/processes.ts" with { type: "text" };
 import * as queuedCalls from "./browser/queued-calls.ts" with { type: "text" };
 import * as rates from "./browser/rates.ts" with { type: "text" };
 import * as route from "./browser/route.ts" with { type: "text" };
+import * as runningSteps from "./browser/running-steps.ts" with { type: "text" };
 import * as schedules from "./browser/schedules.ts" with { type: "text" };
 import * as stateWarnings from "./browser/state-warnings.ts" with { type: "text" };
 import * as time from "./browser/time.ts" with { type: "text" };
@@ -81,6 +82,7 @@ const scripts = {
   "queued-calls": queuedCalls,
   rates,
   route,
+  "running-steps": runningSteps,
   schedules,
   "state-warnings": stateWarnings,
   time,

@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import type { HandlerContext } from "../../api/handlers.ts";
 import type { Bytes, MessageContext } from "../../api/messages.ts";
 import type { HedgerowNode } from "../../api/node.ts";
@@ -103,6 +104,7 @@ export class ProgramHandlers implements Disposable {
     const { prefixes } = runner;
     return {
       prefixes,
+      process: { name: `${hostname()}/${process.pid}`, isCallback: false },
       versionOf: (prefix) => runner.versionOf(prefix),
       alarmTimeoutMs: (prefix) => runner.alarmTimeoutMs(prefix),
       namedAlarms: (prefix) => runner.namedAlarms(prefix),

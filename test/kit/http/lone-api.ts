@@ -53,6 +53,7 @@ export function loneParts(clock: Clock): ClientParts {
     logFormat: async () => 0,
     logTime: async () => 0,
     owners: missingPart("an owner of keys"),
+    runningSteps: { list: async () => ({}), ofKeys: async () => ({ steps: [], unreported: [] }) },
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
     spill,

@@ -29,6 +29,7 @@ const READING: ReadonlySet<Method> = new Set([
   "sharedSchedules",
   "countQueuedCalls",
   "listQueuedCalls",
+  "listRunningSteps",
   "watchLog",
   "watchPrefix",
   "watchFeed",

@@ -30,7 +30,7 @@ import type { DecidingAttempts } from "./deciding-attempts.ts";
 import { alarmChangeOf, alarmOf, PLAIN_ALARM } from "../key-alarms.ts";
 import { directWriteError, keyMovedError, unendedMessageOf } from "../../../owners/step-errors.ts";
 import type { StepMetrics } from "../../steps/step-metrics.ts";
-import { healthOf, type StoredAlarm } from "../stored-alarm.ts";
+import { causeOf, healthOf, type StoredAlarm } from "../stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "../../steps/stored-keys.ts";
 
 /** The result of `ring`, which checks a key's alarm and runs it if it is due. */
@@ -107,6 +107,7 @@ export class AlarmAttempts {
    */
   async ring(turn: OwnTurn, cue: AlarmCue, onTakenBack: () => void): Promise<RingResult> {
     const { keys } = this.options;
+    turn.setWork({ data: null, alarmName: cue.name ?? PLAIN_ALARM });
     const waiting = turn.memory.reserve(cue.prefix);
     if (waiting !== undefined) await waiting;
     const cached = cue.force ? null : keys.cached(turn.owned, turn.memory);
@@ -153,6 +154,7 @@ export class AlarmAttempts {
     const plan = planAttempt(this.options, cue, turn.owned.key, stored, this.#wallMs());
     switch (plan.kind) {
       case "attempt":
+        turn.setWork({ data: null, alarmName: plan.attempt.name });
         return await this.#admit(turn, stored, plan.attempt);
       case "undeclared":
         return await this.#postpone(turn, stored, plan.alarm);
@@ -232,6 +234,7 @@ export class AlarmAttempts {
   ): Promise<StoredKey | null> {
     const { unended = 0, undecided = 0, error } = before;
     const alarm = {
+      ...causeOf(before),
       ...(error !== undefined && { error }),
       at: this.#retryAt(before, afterCrash(policy), number),
       attempts: number,
@@ -264,7 +267,7 @@ export class AlarmAttempts {
   ): Promise<RingResult | null> {
     const { attempts = 0, unended = 0 } = before;
     const error = unended > 0 ? unendedMessageOf(owned.key, before.error) : (before.error ?? "");
-    const failed = { attempts, error };
+    const failed = { attempts, error, ...causeOf(before) };
     if (!(await this.options.keys.commit(owned, stored, alarmChangeOf(stored, name, failed))))
       return null;
     this.#warn(owned.key, name, failed);
@@ -362,8 +365,8 @@ export class AlarmAttempts {
     const { undecided } = alarmOf(stored, name) ?? {};
     const counts = { attempts, ...(unended > 0 && { unended, ...(undecided && { undecided }) }) };
     const alarm: StoredAlarm = isExhausted(policy, counts)
-      ? { attempts, error }
-      : { at: this.#retryAt(before, pauses, attempts), ...counts, error };
+      ? { attempts, error, ...causeOf(before) }
+      : { at: this.#retryAt(before, pauses, attempts), ...counts, error, ...causeOf(before) };
     this.options.metrics.alarms.failed++;
     this.#warn(turn.owned.key, name, alarm);
     return [{ kind: "failed", error }, await this.#storeAlarm(attempt, stored, alarm)];

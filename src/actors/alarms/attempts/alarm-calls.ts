@@ -43,6 +43,7 @@ export class AlarmCalls {
       state: stateForStep(key, stored),
       data: null,
       alarmName: name === PLAIN_ALARM ? undefined : name,
+      causedBy: before.setBy,
       alarmAt: fired.alarm.value?.at ?? null,
       namedAlarmTimes: namedAlarmTimesOf(fired),
       // The handler never sees a time before the alarm's, even if the clock was set back or a test fires the alarm

@@ -1,8 +1,7 @@
 // In a planned move or stop, this node gives the key up on purpose, as opposed to losing it when its lease expires.
-import type { StepOutcome, StepRequest } from "../../../api/step-runner.ts";
+import type { StepOutcome, StepRequest, StepRunner } from "../../../api/step-runner.ts";
 import { type HedgerowError, isRejected, rejectedError } from "../../../errors.ts";
 import { handlerFailedError } from "../../../messaging/handler-runner.ts";
-import type { RelayError } from "../../../messaging/relay-error.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
 import {
   AbandonedHandlers,
@@ -18,7 +17,7 @@ import {
   LoneCrashError,
   unendedMessageOf,
 } from "../../../owners/step-errors.ts";
-import { runInSpan, type TracedRunner } from "../../steps/step-spans.ts";
+import { type HandlerCalls, isUncalled } from "../../steps/handler-calls.ts";
 
 /** For each kind of attempt: its handler's name in the log, and the advice for work that outlasts the timeout. */
 const KINDS = {
@@ -27,7 +26,9 @@ const KINDS = {
 } as const;
 type AttemptKind = keyof typeof KINDS;
 
-export interface AttemptRunnerOptions extends AbandonedHandlersOptions, TracedRunner {
+export interface AttemptRunnerOptions extends AbandonedHandlersOptions {
+  readonly runner: StepRunner;
+  readonly handlerCalls: HandlerCalls;
   /** This node's address. */
   readonly self: string;
   readonly versions: StateVersions;
@@ -121,7 +122,7 @@ export class AttemptRunner {
       if (id !== undefined) Object.assign(context, { id });
       const { setLostWorkerCheck } = turn;
       const request = { ...requestOf(wallMs()), attempt, setLostWorkerCheck };
-      return await runInSpan(this.options, request, context);
+      return await this.options.handlerCalls.run(request, context);
     });
     try {
       const outcome = await operation.race(work);
@@ -144,14 +145,6 @@ export class AttemptRunner {
       leave();
     }
   }
-}
-
-/**
- * Whether this error of a `StepRunner` means that the handler was never called. Its `timeout` does, since the call
- * was then still waiting for a process of the user's program to take it.
- */
-function isUncalled(thrown: unknown): thrown is RelayError {
-  return isRelayed(thrown, "unavailable", "overloaded", "no_handler", "timeout");
 }
 
 function attemptEndOf(

@@ -6,7 +6,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ChangeAlarmRequest, ChangeAlarmResponse, EraseActorResponse } from "./hedgerow_pb.ts";
+import type { ChangeAlarmRequest, ChangeAlarmResponse, EraseActorResponse, FullWorker, RunningStep } from "./hedgerow_pb.ts";
 import { file_hedgerow_v1_hedgerow } from "./hedgerow_pb.ts";
 import type { KeyCaller } from "./owners_pb.ts";
 import { file_hedgerow_v1_owners } from "./owners_pb.ts";
@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/actors.proto.
  */
 export const file_hedgerow_v1_actors: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9hY3RvcnMucHJvdG8SC2hlZGdlcm93LnYxIicKGEdldERlY2xhcmVkQWxhcm1zUmVxdWVzdBILCgNrZXkYASABKAkiKgoZR2V0RGVjbGFyZWRBbGFybXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJLChdDaGFuZ2VPd25lZEFsYXJtUmVxdWVzdBIwCgdyZXF1ZXN0GAEgASgLMh8uaGVkZ2Vyb3cudjEuQ2hhbmdlQWxhcm1SZXF1ZXN0Ik4KGENoYW5nZU93bmVkQWxhcm1SZXNwb25zZRIyCghyZXNwb25zZRgBIAEoCzIgLmhlZGdlcm93LnYxLkNoYW5nZUFsYXJtUmVzcG9uc2UiJgoXUmV0cnlPd25lZEFsYXJtc1JlcXVlc3QSCwoDa2V5GAEgASgJIisKGFJldHJ5T3duZWRBbGFybXNSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNIngKFkVyYXNlT3duZWRBY3RvclJlcXVlc3QSCwoDa2V5GAEgASgJEicKB2NhbGxlcnMYAiADKAsyFi5oZWRnZXJvdy52MS5LZXlDYWxsZXISGAoLdmFsaWRfdW50aWwYAyABKAFIAIgBAUIOCgxfdmFsaWRfdW50aWwiTAoXRXJhc2VPd25lZEFjdG9yUmVzcG9uc2USMQoIcmVzcG9uc2UYASABKAsyHy5oZWRnZXJvdy52MS5FcmFzZUFjdG9yUmVzcG9uc2UylwMKEU93bmVkQWN0b3JTZXJ2aWNlEmIKEUdldERlY2xhcmVkQWxhcm1zEiUuaGVkZ2Vyb3cudjEuR2V0RGVjbGFyZWRBbGFybXNSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuR2V0RGVjbGFyZWRBbGFybXNSZXNwb25zZRJfChBDaGFuZ2VPd25lZEFsYXJtEiQuaGVkZ2Vyb3cudjEuQ2hhbmdlT3duZWRBbGFybVJlcXVlc3QaJS5oZWRnZXJvdy52MS5DaGFuZ2VPd25lZEFsYXJtUmVzcG9uc2USXwoQUmV0cnlPd25lZEFsYXJtcxIkLmhlZGdlcm93LnYxLlJldHJ5T3duZWRBbGFybXNSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmV0cnlPd25lZEFsYXJtc1Jlc3BvbnNlElwKD0VyYXNlT3duZWRBY3RvchIjLmhlZGdlcm93LnYxLkVyYXNlT3duZWRBY3RvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5FcmFzZU93bmVkQWN0b3JSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow, file_hedgerow_v1_owners]);
+  fileDesc("ChhoZWRnZXJvdy92MS9hY3RvcnMucHJvdG8SC2hlZGdlcm93LnYxIicKGEdldERlY2xhcmVkQWxhcm1zUmVxdWVzdBILCgNrZXkYASABKAkiKgoZR2V0RGVjbGFyZWRBbGFybXNSZXNwb25zZRINCgVuYW1lcxgBIAMoCSJLChdDaGFuZ2VPd25lZEFsYXJtUmVxdWVzdBIwCgdyZXF1ZXN0GAEgASgLMh8uaGVkZ2Vyb3cudjEuQ2hhbmdlQWxhcm1SZXF1ZXN0Ik4KGENoYW5nZU93bmVkQWxhcm1SZXNwb25zZRIyCghyZXNwb25zZRgBIAEoCzIgLmhlZGdlcm93LnYxLkNoYW5nZUFsYXJtUmVzcG9uc2UiJgoXUmV0cnlPd25lZEFsYXJtc1JlcXVlc3QSCwoDa2V5GAEgASgJIisKGFJldHJ5T3duZWRBbGFybXNSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNIngKFkVyYXNlT3duZWRBY3RvclJlcXVlc3QSCwoDa2V5GAEgASgJEicKB2NhbGxlcnMYAiADKAsyFi5oZWRnZXJvdy52MS5LZXlDYWxsZXISGAoLdmFsaWRfdW50aWwYAyABKAFIAIgBAUIOCgxfdmFsaWRfdW50aWwiTAoXRXJhc2VPd25lZEFjdG9yUmVzcG9uc2USMQoIcmVzcG9uc2UYASABKAsyHy5oZWRnZXJvdy52MS5FcmFzZUFjdG9yUmVzcG9uc2UiQwoSUmVwb3J0U3RlcHNSZXF1ZXN0EhAKCHByZWZpeGVzGAEgAygJEgwKBGtleXMYAiADKAkSDQoFbGltaXQYAyABKA0ixQEKE1JlcG9ydFN0ZXBzUmVzcG9uc2USKAoFb3duZWQYASADKAsyGS5oZWRnZXJvdy52MS5SZXBvcnRlZFN0ZXASDQoFY291bnQYAiABKA0SKwoIaGFuZGxlcnMYAyADKAsyGS5oZWRnZXJvdy52MS5SZXBvcnRlZFN0ZXASGQoRaGFzX21vcmVfaGFuZGxlcnMYBCABKAgSLQoMZnVsbF93b3JrZXJzGAUgAygLMhcuaGVkZ2Vyb3cudjEuRnVsbFdvcmtlciJKCgxSZXBvcnRlZFN0ZXASJgoEc3RlcBgBIAEoCzIYLmhlZGdlcm93LnYxLlJ1bm5pbmdTdGVwEhIKCm1lc3NhZ2VfaWQYAiABKAky6QMKEU93bmVkQWN0b3JTZXJ2aWNlEmIKEUdldERlY2xhcmVkQWxhcm1zEiUuaGVkZ2Vyb3cudjEuR2V0RGVjbGFyZWRBbGFybXNSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuR2V0RGVjbGFyZWRBbGFybXNSZXNwb25zZRJfChBDaGFuZ2VPd25lZEFsYXJtEiQuaGVkZ2Vyb3cudjEuQ2hhbmdlT3duZWRBbGFybVJlcXVlc3QaJS5oZWRnZXJvdy52MS5DaGFuZ2VPd25lZEFsYXJtUmVzcG9uc2USXwoQUmV0cnlPd25lZEFsYXJtcxIkLmhlZGdlcm93LnYxLlJldHJ5T3duZWRBbGFybXNSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmV0cnlPd25lZEFsYXJtc1Jlc3BvbnNlElwKD0VyYXNlT3duZWRBY3RvchIjLmhlZGdlcm93LnYxLkVyYXNlT3duZWRBY3RvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5FcmFzZU93bmVkQWN0b3JSZXNwb25zZRJQCgtSZXBvcnRTdGVwcxIfLmhlZGdlcm93LnYxLlJlcG9ydFN0ZXBzUmVxdWVzdBogLmhlZGdlcm93LnYxLlJlcG9ydFN0ZXBzUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow, file_hedgerow_v1_owners]);
 
 /**
  * @generated from message hedgerow.v1.GetDeclaredAlarmsRequest
@@ -171,6 +171,104 @@ export const EraseOwnedActorResponseSchema: GenMessage<EraseOwnedActorResponse> 
   messageDesc(file_hedgerow_v1_actors, 7);
 
 /**
+ * Selects the steps of these keys, and of all keys under these prefixes.
+ *
+ * @generated from message hedgerow.v1.ReportStepsRequest
+ */
+export type ReportStepsRequest = Message<"hedgerow.v1.ReportStepsRequest"> & {
+  /**
+   * @generated from field: repeated string prefixes = 1;
+   */
+  prefixes: string[];
+
+  /**
+   * @generated from field: repeated string keys = 2;
+   */
+  keys: string[];
+
+  /**
+   * See ListRunningStepsRequest.limit. There is no default.
+   *
+   * @generated from field: uint32 limit = 3;
+   */
+  limit: number;
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportStepsRequest.
+ * Use `create(ReportStepsRequestSchema)` to create a new message.
+ */
+export const ReportStepsRequestSchema: GenMessage<ReportStepsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_actors, 8);
+
+/**
+ * @generated from message hedgerow.v1.ReportStepsResponse
+ */
+export type ReportStepsResponse = Message<"hedgerow.v1.ReportStepsResponse"> & {
+  /**
+   * The steps of this node's keys, without their workers.
+   *
+   * @generated from field: repeated hedgerow.v1.ReportedStep owned = 1;
+   */
+  owned: ReportedStep[];
+
+  /**
+   * Number of these steps, including those beyond the limit.
+   *
+   * @generated from field: uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * The oldest steps that this node's processes have, without their owners and queues.
+   *
+   * @generated from field: repeated hedgerow.v1.ReportedStep handlers = 3;
+   */
+  handlers: ReportedStep[];
+
+  /**
+   * @generated from field: bool has_more_handlers = 4;
+   */
+  hasMoreHandlers: boolean;
+
+  /**
+   * @generated from field: repeated hedgerow.v1.FullWorker full_workers = 5;
+   */
+  fullWorkers: FullWorker[];
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportStepsResponse.
+ * Use `create(ReportStepsResponseSchema)` to create a new message.
+ */
+export const ReportStepsResponseSchema: GenMessage<ReportStepsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_actors, 9);
+
+/**
+ * @generated from message hedgerow.v1.ReportedStep
+ */
+export type ReportedStep = Message<"hedgerow.v1.ReportedStep"> & {
+  /**
+   * @generated from field: hedgerow.v1.RunningStep step = 1;
+   */
+  step?: RunningStep | undefined;
+
+  /**
+   * Delivery.id, which joins an owner's step with its handler. Empty before the handler's call.
+   *
+   * @generated from field: string message_id = 2;
+   */
+  messageId: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportedStep.
+ * Use `create(ReportedStepSchema)` to create a new message.
+ */
+export const ReportedStepSchema: GenMessage<ReportedStep> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_actors, 10);
+
+/**
  * Each call that writes takes the key's turn, fires no alarm and calls no handler. A node that does not own the key
  * fails such a call with `moved`, and does nothing.
  *
@@ -216,6 +314,16 @@ export const OwnedActorService: GenService<{
     methodKind: "unary";
     input: typeof EraseOwnedActorRequestSchema;
     output: typeof EraseOwnedActorResponseSchema;
+  },
+  /**
+   * Returns what this node knows of running steps, from its memory. Any node responds. Since 0.12.0.
+   *
+   * @generated from rpc hedgerow.v1.OwnedActorService.ReportSteps
+   */
+  reportSteps: {
+    methodKind: "unary";
+    input: typeof ReportStepsRequestSchema;
+    output: typeof ReportStepsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_actors, 0);

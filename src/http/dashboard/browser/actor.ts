@@ -2,7 +2,14 @@ import { actionButton, type PageAction } from "./actions.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
 import { alarmError, alarmLabel, alarmName, alarmTitle } from "./alarms.ts";
-import { type AlarmJson, call, hasCode, NOT_SUPPORTED } from "./api.ts";
+import {
+  type AlarmJson,
+  call,
+  hasCode,
+  NOT_SUPPORTED,
+  type RunningStepJson,
+  type StepProblemJson,
+} from "./api.ts";
 import { type Child, element, keyed } from "./dom.ts";
 import { duration } from "./time.ts";
 
@@ -17,6 +24,8 @@ export interface SeenActor {
   readonly alarms: readonly AlarmJson[];
   /** The names of the alarms that the owner's service declares. Empty if the key has no owner that responds. */
   readonly declared: readonly string[];
+  readonly running: readonly RunningStepJson[];
+  readonly problems: readonly StepProblemJson[];
 }
 
 /** Resolves to null for an ordinary key. `last` is the previous result for this key; undefined if there is none. */
@@ -34,15 +43,18 @@ export async function readActor(
   // A key sorts before all other keys that begin with it, and a page has all alarms of its last key.
   const { alarms = [] } = await call("Alarms", { prefix: key, limit: 1 });
   const historyMs = history?.msByPrefix?.[prefix] ?? DEFAULT_HISTORY_MS;
-  const declared = await readDeclared(key);
-  return { key, prefix, historyMs, declared, alarms: alarms.filter((alarm) => alarm.key === key) };
+  const live = await readAtOwner(key);
+  return { key, prefix, historyMs, ...live, alarms: alarms.filter((alarm) => alarm.key === key) };
 }
 
-async function readDeclared(key: string): Promise<readonly string[]> {
+async function readAtOwner(
+  key: string,
+): Promise<Pick<SeenActor, "declared" | "running" | "problems">> {
   try {
-    return (await call("GetActor", { key })).declared?.names ?? [];
+    const { declared, running = [], problems = [] } = await call("GetActor", { key });
+    return { declared: declared?.names ?? [], running, problems };
   } catch (error) {
-    if (hasCode(error, NOT_SUPPORTED)) return [];
+    if (hasCode(error, NOT_SUPPORTED)) return { declared: [], running: [], problems: [] };
     throw error;
   }
 }

@@ -86,9 +86,10 @@ export function alarmList(alarms: readonly AlarmJson[]): HTMLElement {
 }
 
 /** An alarm's phase, name, time and attempts. */
-export function alarmLabel({ name, phase, retrying, time, attempts = 0 }: AlarmJson): HTMLElement {
-  const waiting = retrying ? "retrying" : "pending";
-  const state = phase === FAILED ? "failed" : phase === LATE ? "late" : waiting;
+export function alarmLabel(alarm: AlarmJson): HTMLElement {
+  const { name, phase, retrying, running, time, attempts = 0 } = alarm;
+  const waiting = phase === LATE ? "late" : retrying ? "retrying" : "pending";
+  const state = phase === FAILED ? "failed" : running ? "running" : waiting;
   const notes = [
     name,
     time && `due ${fullTime(Date.parse(time))}`,
@@ -104,10 +105,12 @@ export function alarmError({ error }: AlarmJson): HTMLElement | null {
 }
 
 function phaseLabel(
-  state: "pending" | "retrying" | "late" | "failed",
+  state: "pending" | "running" | "retrying" | "late" | "failed",
   text: string = state,
 ): HTMLElement {
-  const tone = { pending: "good", retrying: "warn", late: "warn", failed: "bad" }[state];
+  const tone = { pending: "good", running: "good", retrying: "warn", late: "warn", failed: "bad" }[
+    state
+  ];
   return element("span", { class: `state ${tone}` }, text);
 }
 

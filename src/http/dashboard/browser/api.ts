@@ -59,6 +59,8 @@ export type ScheduleJson = Json<api.ScheduleStatus>;
 export type RunJson = Json<api.RunStatus>;
 export type ShardsJson = Json<api.ShardsResponse>;
 export type PrefixAlarmsJson = Json<api.PrefixAlarms>;
+export type RunningStepJson = Json<api.RunningStep>;
+export type StepProblemJson = Json<api.StepProblem>;
 export type QueuedCountsJson = Json<api.QueuedCallCounts>;
 export type QueuedCallJson = Json<api.QueuedCallStatus>;
 export type QueuedCallPage = Json<api.ListQueuedCallsResponse>;
@@ -89,7 +91,8 @@ interface Methods {
   AlarmCounts: Json<api.AlarmCountsResponse>;
   Alarms: { readonly alarms: readonly AlarmJson[]; readonly next: string };
   RetryAlarms: Json<api.RetryAlarmsResponse>;
-  GetActor: Pick<Json<api.GetActorResponse>, "declared">;
+  GetActor: Pick<Json<api.GetActorResponse>, "declared" | "running" | "problems">;
+  ListRunningSteps: Json<api.ListRunningStepsResponse>;
   ChangeAlarm: Pick<api.ChangeAlarmResponse, "changed" | "fired"> & {
     readonly previous?: AlarmJson;
   };
@@ -103,6 +106,7 @@ interface Methods {
 /** The services of the methods that do not belong to HedgerowService. */
 const SERVICES: Partial<Record<keyof Methods, string>> = {
   GetActor: "ActorService",
+  ListRunningSteps: "ActorService",
   ChangeAlarm: "ActorService",
   EraseActor: "ActorService",
   RepeatRun: "ScheduleService",

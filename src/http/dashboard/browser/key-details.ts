@@ -24,6 +24,7 @@ import { reloadKeyTree } from "./key-tree.ts";
 import { Poller } from "./poller.ts";
 import { callSection, readKeyCalls, type SeenCalls } from "./queued-calls.ts";
 import { link, parameter } from "./route.ts";
+import { runningSection } from "./running-steps.ts";
 import { stateWarnings, storedStateWarnings } from "./state-warnings.ts";
 import { fullTime } from "./time.ts";
 import { differenceBlock, formatValue, valueBlock } from "./values.ts";
@@ -142,6 +143,7 @@ function draw(): void {
   show("state-warnings", ...warnings.map(warningNote));
   show("key-facts", seen?.entry ? factsOf(seen.entry) : null);
   show("key-actions", ...(seen === null || draft || !hasActions ? [] : buttonsOf(seen)));
+  show("actor-steps", ...(actor ? runningSection(actor.running, actor.problems) : []));
   show("actor-calls", ...(queued?.key === selected ? callSection(queued, reloading) : []));
   show("actor-alarms", ...(actor ? alarmSection(actor, Boolean(seen?.entry), reloading) : []));
   show("history-note", ...(actor ? historyNote(actor) : []));

@@ -23,6 +23,7 @@ import { Poller } from "./poller.ts";
 import { processesPoller, showLeadingProcess } from "./processes.ts";
 import { showRates } from "./rates.ts";
 import { currentView, parameter, VIEWS, type ViewName } from "./route.ts";
+import { stepsPoller } from "./running-steps.ts";
 import { openSchedules, runsPoller, schedulesPoller } from "./schedules.ts";
 import { sleep } from "./time.ts";
 
@@ -119,6 +120,7 @@ function tick(): void {
   if (view === "cluster" || view === "schedules") schedulesPoller.tick();
   if (view === "schedules") runsPoller.tick();
   alarmCountsPoller.tick();
+  stepsPoller.tick();
   if (view === "cluster" || view === "actors") inboxPoller.tick();
   if (view === "actors") alarmListPoller.tick();
   if (view === "keys") keyPoller.tick();

@@ -2,6 +2,7 @@ import type { Status } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
 import { nodeName } from "./cluster.ts";
 import { byId, element, row, show } from "./dom.ts";
+import { hasSilentNode } from "./running-steps.ts";
 
 type Report = NonNullable<Status["workers"]>;
 type PrefixWorkers = Report["prefixes"][number];
@@ -9,12 +10,12 @@ type PrefixWorkers = Report["prefixes"][number];
 /** Lists each prefix's workers by version, or hides the section if no node has `--workers`. */
 export function showWorkers({ workers: report, attach }: Status): void {
   const { prefixes = [], cutLinks = [] } = report ?? {};
-  const hasSilentNode = attach?.nodes?.some(({ error }) => error) ?? false;
+  const isUncertain = hasSilentNode() || attach?.nodes?.some(({ error }) => error);
   byId("workers").hidden = report === undefined;
   show("prefix-workers", ...prefixes.flatMap(prefixRows));
   const concerns = [
     ...cutLinkConcerns(cutLinks),
-    ...prefixes.filter(isUnserved).map(hasSilentNode ? unknownWorkersConcern : noWorkerConcern),
+    ...prefixes.filter(isUnserved).map(isUncertain ? unknownWorkersConcern : noWorkerConcern),
   ];
   showConcerns("cluster", concerns, "workers");
 }
@@ -49,7 +50,7 @@ function cutLinkConcerns(links: Report["cutLinks"]): Concern[] {
   return [...Map.groupBy(links, ({ home }) => home)].map(([home, cut]) => {
     const others = cut.length > 1 ? ` and ${cut.length - 1} more` : "";
     const problem = `No steps reach them from ${nodeName(cut[0]?.owner ?? "")}${others}`;
-    const text = `${problem}. Check that their node runs, and that its peer port is open.`;
+    const text = `${problem}. Unless their node is silent, open its peer port.`;
     return { name: `Workers of ${nodeName(home)}`, state: badState("out of reach"), text };
   });
 }

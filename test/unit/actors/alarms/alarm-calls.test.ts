@@ -8,6 +8,8 @@ import {
   type StoredAttempt,
 } from "../../../../src/actors/alarms/attempts/alarm-calls.ts";
 import { Outages } from "../../../../src/actors/alarms/attempts/outages.ts";
+import { HandlerCalls } from "../../../../src/actors/steps/handler-calls.ts";
+import { StepDurations } from "../../../../src/actors/steps/step-durations.ts";
 import { StateVersions } from "../../../../src/actors/steps/state-versions.ts";
 
 test("when one commit stores many attempts, the event loop turns between handlers that block it", async () => {
@@ -31,6 +33,11 @@ test("when one commit stores many attempts, the event loop turns between handler
   const options = { runtime, runner, versions, logger: silentLogger, shutdown: signal, self: "" };
   const calls = new AlarmCalls({
     ...options,
+    handlerCalls: new HandlerCalls({
+      clock: runtime.clock,
+      runner,
+      durations: new StepDurations(),
+    }),
     outages: new Outages(runtime.clock, () => -Infinity),
   });
   const owned = { key: "games/7", signal, heldForMs: 60_000, timeoutMs: 60_000 };

@@ -198,6 +198,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   detach: withoutNames("attachment received"),
   status: withoutNames("askMembers askLogTime askReadiness askProcesses askInbox"),
   schedules: withoutNames(""),
+  listRunningSteps: withoutNames("prefix limit"),
   batchReads: BATCH,
   batchWrites: BATCH,
   batchClaims: BATCH,

@@ -1,0 +1,264 @@
+import { create } from "@bufbuild/protobuf";
+import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import type { StepRunner } from "../../api/step-runner.ts";
+import type { Attachment } from "../../attach/attachment.ts";
+import type { Attachments } from "../../attach/attachments.ts";
+import {
+  type ReportedStep,
+  ReportedStepSchema,
+  type ReportStepsRequest,
+  type ReportStepsResponse,
+  ReportStepsResponseSchema,
+} from "../../gen/hedgerow/v1/actors_pb.ts";
+import {
+  type FullWorker,
+  FullWorkerSchema,
+  type RunningStep,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { by, type Family, metrics } from "../../observe/families.ts";
+import type { BusyKey, TurnStage } from "../../owners/key-queues.ts";
+import type { Owners } from "../../owners/owners.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { HandlerCalls, OpenHandlerCall } from "../steps/handler-calls.ts";
+import { type StepCause, stepKindOf, stepNameOf } from "../steps/step-names.ts";
+
+/** Maximum handlers in one node's report. */
+const MAX_HANDLERS = 1_000;
+/** Share of a process's threads that one function gets even while all are taken. */
+const RESERVE_SHARE = 0.25;
+
+/** What a turn without an open call of its handler waits for. In the stage "handler", other steps keep it back. */
+const WAITS: Readonly<Record<TurnStage, string>> = {
+  handler: "slot",
+  slot: "slot",
+  memory: "memory",
+  read: "database",
+  commit: "database",
+};
+
+export type Deployment = "worker" | "sidecar" | "callback" | "library";
+export type StepSelection = Pick<ReportStepsRequest, "prefixes" | "keys">;
+
+export interface NodeStepsOptions {
+  readonly clock: Clock;
+  readonly self: string;
+  /** null if keys have no owners here. */
+  readonly messages: Pick<Owners["messages"], "busyKeys" | "prefixOf"> | null;
+  readonly handlerCalls: Pick<HandlerCalls, "open"> | null;
+  readonly runner: Pick<StepRunner, "process" | "maxConcurrentSteps"> | undefined;
+  /** null if no process may attach. */
+  readonly attached: {
+    readonly attachments: Pick<Attachments, "all">;
+    readonly areWorkers: boolean;
+  } | null;
+}
+
+/** A step that a process has got, and has not finished. */
+interface Handler {
+  readonly key: string;
+  readonly prefix: string;
+  readonly messageId: string;
+  readonly cause: StepCause;
+  readonly since: number;
+  readonly isAbandoned: boolean;
+}
+
+/** A process in which this node runs handlers. */
+interface HandlerProcess {
+  readonly name: string;
+  /** Number of the handlers that it runs at once. */
+  readonly capacity: number;
+  /** Oldest first. */
+  readonly handlers: readonly Handler[];
+}
+
+/**
+ * Reports what one node knows of running steps: as their keys' owner, and as the node of the processes that run their
+ * handlers. It reads what the steps keep anyway, and waits for nothing.
+ */
+export class NodeSteps {
+  readonly deployment: Deployment;
+
+  constructor(private readonly options: NodeStepsOptions) {
+    const { attached, runner } = options;
+    if (attached === null) this.deployment = runner?.process?.isCallback ? "callback" : "library";
+    else this.deployment = attached.areWorkers ? "worker" : "sidecar";
+  }
+
+  report(request: Omit<ReportStepsRequest, "$typeName">): ReportStepsResponse {
+    const { clock, messages, handlerCalls } = this.options;
+    const now = clock.now();
+    const isSelected = selectorOf(request);
+    const busy = (messages?.busyKeys() ?? []).filter(
+      ({ key }) => isSelected(key) && messages?.prefixOf(key) !== "",
+    );
+    const chosen = oldestAndBusiest(busy, request.limit, {
+      ageOf: ({ since }) => now - since,
+      waitingOf: ({ waitingCalls }) => waitingCalls,
+    });
+    const calls = new Map(handlerCalls?.open.values().map((call) => [call.context.key, call]));
+
+    // Only a worker runs the steps of other owners.
+    const chosenKeys = new Set(chosen.map(({ key }) => key));
+    const isWanted = (key: string) =>
+      this.deployment === "worker" ? isSelected(key) : chosenKeys.has(key);
+    const processes = this.#processes();
+    const handlers = processes
+      .flatMap((process) => withThreads(process).filter(({ handler }) => isWanted(handler.key)))
+      .sort((a, b) => a.handler.since - b.handler.since);
+    const fullWorkers = processes
+      .flatMap((process) => this.#fullWorkerOf(process, isSelected, now) ?? [])
+      .sort((a, b) => ageMsOf(b.oldest) - ageMsOf(a.oldest));
+    return create(ReportStepsResponseSchema, {
+      owned: chosen.map((each) => this.#ownedStep(each, calls.get(each.key), now)),
+      count: busy.length,
+      handlers: handlers.slice(0, MAX_HANDLERS).map((each) => this.#handlerStep(each, now)),
+      hasMoreHandlers: handlers.length > MAX_HANDLERS,
+      fullWorkers: fullWorkers.slice(0, request.limit),
+    });
+  }
+
+  metrics(): Family[] {
+    const now = this.options.clock.now();
+    const seconds = new Map<string, number>();
+    for (const { handlers } of this.#processes())
+      for (const { prefix, since, isAbandoned } of handlers)
+        if (isAbandoned)
+          seconds.set(prefix, Math.max(seconds.get(prefix) ?? 0, (now - since) / 1e3));
+    return metrics`
+      gauge hedgerow_hung_step_seconds ${by("prefix", Object.fromEntries(seconds))}
+        Age of the oldest handler in this node's processes that goes on after its signal. Absent if the prefix has none.`;
+  }
+
+  #processes(): HandlerProcess[] {
+    const { attached, runner, handlerCalls, self } = this.options;
+    if (attached !== null) return Array.from(attached.attachments.all(), attachedProcessOf);
+    const handlers = Array.from(handlerCalls?.open ?? [], ({ request, context, since }) => {
+      const { key, id: messageId, signal } = context;
+      const { prefix } = request;
+      return { key, prefix, messageId, cause: request, since, isAbandoned: signal.aborted };
+    });
+    const capacity = this.deployment === "callback" ? runner?.maxConcurrentSteps : undefined;
+    return [{ name: runner?.process?.name ?? self, capacity: capacity ?? Infinity, handlers }];
+  }
+
+  #ownedStep(busy: BusyKey, call: OpenHandlerCall | undefined, now: number): ReportedStep {
+    const { key, work, since, stage, stageSince, waitingCalls, longestWaitMs } = busy;
+    return create(ReportedStepSchema, {
+      messageId: call?.context.id ?? "",
+      step: {
+        key,
+        kind: stepKindOf(work),
+        name: stepNameOf(work),
+        id: work.id ?? "",
+        // An attempt that has timed out stores its failure while its handler goes on.
+        stage: call === undefined ? WAITS[stage] : "handler",
+        owner: this.options.self,
+        deployment: this.deployment,
+        age: wholeDuration(now - since),
+        stageAge: wholeDuration(now - (call?.since ?? stageSince)),
+        timeout: call && wholeDuration(call.context.timeoutMs),
+        isAbandoned: call?.context.signal.aborted ?? false,
+        waitingCalls,
+        longestWait: wholeDuration(longestWaitMs),
+      },
+    });
+  }
+
+  #handlerStep({ worker, handler, hasThread }: PlacedHandler, now: number): ReportedStep {
+    const { key, messageId, cause, since, isAbandoned } = handler;
+    const age = wholeDuration(now - since);
+    return create(ReportedStepSchema, {
+      messageId,
+      step: {
+        ...{ key, worker, isAbandoned, age, stageAge: age, deployment: this.deployment },
+        kind: stepKindOf(cause),
+        name: stepNameOf(cause),
+        id: cause.isQueued === true ? messageId : "",
+        stage: hasThread ? "handler" : "worker",
+      },
+    });
+  }
+
+  /** Returns null if the process has a free thread, or runs no selected step. */
+  #fullWorkerOf(
+    { name, capacity, handlers }: HandlerProcess,
+    isSelected: (key: string) => boolean,
+    now: number,
+  ): FullWorker | null {
+    const last = handlers[capacity - 1];
+    const handler = last && handlers.find(({ key }) => isSelected(key));
+    if (last === undefined || handler === undefined) return null;
+    return create(FullWorkerSchema, {
+      name,
+      capacity,
+      abandoned: handlers.filter(({ isAbandoned }) => isAbandoned).length,
+      oldest: this.#handlerStep({ worker: name, handler, hasThread: true }, now).step,
+      fullFor: wholeDuration(now - last.since),
+    });
+  }
+}
+
+/** Returns the `limit` oldest items and the `limit` with the most waiting calls, oldest first. */
+export function oldestAndBusiest<Item>(
+  items: readonly Item[],
+  limit: number,
+  { ageOf, waitingOf }: Record<"ageOf" | "waitingOf", (item: Item) => number>,
+): Item[] {
+  const queued = items.filter((item) => waitingOf(item) > 0);
+  const busiest = new Set(queued.sort((a, b) => waitingOf(b) - waitingOf(a)).slice(0, limit));
+  const byAge = items.toSorted((a, b) => ageOf(b) - ageOf(a));
+  return byAge.filter((item, rank) => rank < limit || busiest.has(item));
+}
+
+export function ageMsOf(step: Pick<RunningStep, "age"> | undefined): number {
+  return step?.age === undefined ? 0 : durationMs(step.age);
+}
+
+function selectorOf({ prefixes, keys }: StepSelection): (key: string) => boolean {
+  const named = new Set(keys);
+  return (key) => named.has(key) || prefixes.some((prefix) => key.startsWith(prefix));
+}
+
+function attachedProcessOf({ process, outbox, stateHandlers }: Attachment): HandlerProcess {
+  const handlers = outbox.openDeliveries().flatMap(({ message, since }): Handler[] => {
+    const { key = "", id: messageId = "", data, step } = message.fields;
+    if (step === undefined) return [];
+    const { prefix = "", isAlarm, isQueued, alarmName } = step;
+    const cause = { data: isAlarm === true ? null : data, isQueued, alarmName };
+    return [{ key, prefix, messageId, cause, since, isAbandoned: message.signal.aborted }];
+  });
+  const limits = stateHandlers.prefixes.map((each) => stateHandlers.maxThreads(each) ?? Infinity);
+  return { name: process, capacity: Math.min(...limits), handlers: handlers.toArray() };
+}
+
+interface PlacedHandler {
+  readonly worker: string;
+  readonly handler: Handler;
+  readonly hasThread: boolean;
+}
+
+/**
+ * Finds the handlers that still wait within their process. No client reports that, so this follows the clients' rules:
+ * a key has one handler at a time, and beyond the capacity a function has only its reserve. A waiting handler ends at its signal.
+ */
+function withThreads({ name, capacity, handlers }: HandlerProcess): PlacedHandler[] {
+  const keys = new Set<string>();
+  const threadsByFunction = new Map<string, number>();
+  return handlers.map((handler) => {
+    const { key, prefix, cause, isAbandoned } = handler;
+    const called = `${stepKindOf(cause)} ${cause.alarmName ?? ""} ${prefix}`;
+    const threads = threadsByFunction.get(called) ?? 0;
+    const isFree = keys.size < capacity || (capacity > 1 && threads < RESERVE_SHARE * capacity);
+    const hasThread = isAbandoned || (isFree && !keys.has(key));
+    if (hasThread) {
+      keys.add(key);
+      threadsByFunction.set(called, threads + 1);
+    }
+    return { worker: name, handler, hasThread };
+  });
+}
+
+function wholeDuration(ms: number) {
+  return durationFromMs(Math.round(ms));
+}

@@ -1,0 +1,100 @@
+import type { StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import { isRejected, rejectedError } from "../../errors.ts";
+import type { RelayError } from "../../messaging/relay-error.ts";
+import {
+  currentTraceHeaders,
+  currentTraceId,
+  type TraceCall,
+} from "../../observe/trace-context.ts";
+import { isRelayed } from "../../owners/step-errors.ts";
+import { isRecordedRejection } from "../../portable/actors/call-id.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { StepDurations } from "./step-durations.ts";
+import { stepKindOf, stepNameOf } from "./step-names.ts";
+
+type StepContext = Parameters<StepRunner["run"]>[1];
+
+interface HandlerCallsOptions {
+  readonly clock: Clock;
+  readonly runner: StepRunner;
+  readonly durations: StepDurations;
+  /** Undefined without tracing. */
+  readonly traceCall?: TraceCall | undefined;
+}
+
+/** A step that this node has passed to its runner, and that has no result yet. */
+export interface OpenHandlerCall {
+  readonly request: StepRequest;
+  readonly context: StepContext;
+  readonly since: number;
+}
+
+/** Calls the user's handlers for all kinds of steps. It lists the open calls, and records their times and spans. */
+export class HandlerCalls {
+  readonly #open = new Set<OpenHandlerCall>();
+
+  constructor(private readonly options: HandlerCallsOptions) {}
+
+  /** Oldest first. A call stays open until its handler ends, even if no caller waits for it any more. */
+  get open(): ReadonlySet<OpenHandlerCall> {
+    return this.#open;
+  }
+
+  /**
+   * Throws like `StepRunner.run`. An alarm or a queued call always gets a span, and a message only if it is part of a
+   * trace. The span has the key's prefix in its name, as in `alarm subs/ charge` or `step subs/ start`.
+   */
+  run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+    const { traceCall } = this.options;
+    const name = stepNameOf(request);
+    const isMessage = stepKindOf(request) === "call";
+    if (traceCall === undefined || (isMessage && currentTraceId() === undefined))
+      return this.#run(request, context, name);
+    const span = `${request.data === null ? "alarm" : "step"} ${request.prefix}${name && ` ${name}`}`;
+    const run = async () => {
+      const isSampled = currentTraceId() !== undefined;
+      const traceparent = isSampled ? currentTraceHeaders()?.traceparent : undefined;
+      return { ...(await this.#run(request, context, name)), traceparent };
+    };
+    return traceCall(span, run, request.causedBy);
+  }
+
+  async #run(request: StepRequest, context: StepContext, name: string): Promise<StepOutcome> {
+    const call = { request, context, since: this.options.clock.now() };
+    this.#open.add(call);
+    try {
+      const outcome = await this.options.runner.run(request, context);
+      this.#observe(call, name, true);
+      return outcome;
+    } catch (thrown) {
+      if (!isUncalled(thrown)) this.#observe(call, name, !isRefusal(thrown));
+      throw thrown;
+    } finally {
+      this.#open.delete(call);
+    }
+  }
+
+  #observe({ request, since }: OpenHandlerCall, name: string, isKnown: boolean): void {
+    const { clock, durations } = this.options;
+    const traceId = currentTraceId();
+    const trace = traceId === undefined ? undefined : { traceId, at: clock.wallMicros() / 1e6 };
+    durations
+      .histogramOf(request.prefix, stepKindOf(request), name, isKnown)
+      .observe((clock.now() - since) / 1e3, trace);
+  }
+}
+
+/**
+ * Whether this error of a `StepRunner` means that the handler was never called. Its `timeout` does, since the call
+ * was then still waiting for a process of the user's program to take it.
+ */
+export function isUncalled(thrown: unknown): thrown is RelayError {
+  return isRelayed(thrown, "unavailable", "overloaded", "no_handler", "timeout");
+}
+
+/** Whether the error leaves it open that the service has the method: it has refused the call, or the key has moved. */
+function isRefusal(thrown: unknown): boolean {
+  if (isRelayed(thrown, "moved", "canceled", "stopped")) return true;
+  if (isRelayed(thrown, "rejected")) return !isRecordedRejection(thrown.error);
+  return isRejected(thrown) && !isRecordedRejection(rejectedError(thrown));
+}

@@ -1,6 +1,8 @@
+import type { DescMethod } from "@bufbuild/protobuf";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { GetRequest, ListRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_BATCH_BYTES } from "../rpc/byte-batch.ts";
+import { CLIENT_METHODS } from "../rpc/client-services.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { ReplyReservation, type UnsentReplies } from "../rpc/unsent-replies.ts";
 import type { IdleControl } from "../rpc/server.ts";
@@ -25,19 +27,32 @@ function pageBytesOf({ limit, pageToken }: GetRequest | ListRequest): number {
   return pageToken === undefined ? maxReplyBytesFor(limit) : MAX_ENTRY_BYTES;
 }
 
+/** An operator's calls that read a state, or a page of alarms or queued calls. */
+const ACTOR_READS: ReadonlySet<DescMethod> = new Set([
+  CLIENT_METHODS.getActor,
+  CLIENT_METHODS.alarms,
+  CLIENT_METHODS.retryAlarms,
+  CLIENT_METHODS.listQueuedCalls,
+]);
+
+/** The bytes that a call of the method reserves; null if it reserves none. */
+function reservationOf(method: DescMethod): ((request: unknown) => number) | null {
+  if (method === get || method === list)
+    return (request) => pageBytesOf(request as GetRequest | ListRequest);
+  // A single record above the size of a batch is counted once its size is known.
+  if (method === spillFetch) return () => MAX_BATCH_BYTES;
+  return ACTOR_READS.has(method) ? () => MAX_ENTRY_BYTES : null;
+}
+
 /** Reserves memory for large replies before their calls begin. */
 export function withReservation(route: PeerRoute): PeerRoute {
-  if (route.method === get || route.method === list || route.method === spillFetch) {
+  const bytesOf = reservationOf(route.method);
+  if (bytesOf !== null) {
     return {
       ...route,
       async handle(request, call) {
         const { signal, timeoutMs, reserveWithinMs = 0.9 * timeoutMs } = call;
-        // A single record above the size of a batch is counted once its size is known.
-        const bytes =
-          route.method === spillFetch
-            ? MAX_BATCH_BYTES
-            : pageBytesOf(request as GetRequest | ListRequest);
-        await call.reply?.reserve(bytes, { signal, timeoutMs: reserveWithinMs });
+        await call.reply?.reserve(bytesOf(request), { signal, timeoutMs: reserveWithinMs });
         return await route.handle(request, call);
       },
     };

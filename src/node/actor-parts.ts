@@ -79,6 +79,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     metrics: () => [
       ...stepMetrics.families(),
       ...own.metrics(),
+      ...(owners?.messages.memory.metrics() ?? []),
       ...(alarms?.metrics() ?? []),
       ...inboxMetrics.families(),
       ...restoreHoldMetrics(access.restoreHold),

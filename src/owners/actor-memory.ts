@@ -1,6 +1,7 @@
 import { PrefixGate } from "../concurrency/prefix-gate.ts";
 import { ServiceShares } from "../concurrency/service-shares.ts";
 import { ShareQueue } from "../concurrency/share-queue.ts";
+import { by, type Family, metrics } from "../observe/families.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
 /** The budget of a node without a memory limit. */
@@ -10,8 +11,8 @@ const UNLIMITED_BUDGET_BYTES = 640 * 1024 * 1024;
  * With a shared one, the messages that wait could leave nothing for the steps that would end them.
  */
 const PARTS = { messages: 0.15, steps: 0.3, cache: 0.1, workers: 0.25 } as const;
-/** Maximum alarms and queued calls of one prefix that begin to wait for memory. */
-const MAX_WAITING_ATTEMPTS = 32;
+/** A prefix is backed up if this many of its attempts wait for memory, and one has waited this long. Fast handlers never do so. */
+const BACKED_UP = { attempts: 32, ms: 500 } as const;
 /** Weight of a step's result in its prefix's average. */
 const RESULT_WEIGHT = 1 / 16;
 
@@ -25,8 +26,8 @@ export type ActorMemoryUse = keyof typeof PARTS;
 export interface PrefixSteps {
   /** The moving average of the bytes that a handler's result has added to its step. */
   resultBytes: number;
-  /** Number of the alarms and queued calls that wait for memory. */
-  waitingAttempts: number;
+  /** The alarms and queued calls that wait for memory, oldest first. */
+  readonly waitingAttempts: Set<{ readonly since: number }>;
 }
 
 /** The memory that actors may take on this node, and its division among services. "Memory" in actors/DESIGN.md has the rules. */
@@ -66,17 +67,30 @@ export class ActorMemory {
     return this.#byPrefix.getOrInsertComputed(prefix, newPrefixSteps);
   }
 
+  metrics(): Family[] {
+    const { messages, steps, workers, stepQueue } = this;
+    const used = { messages: messages.heldBytes, steps: steps.held, workers: workers.heldBytes };
+    return metrics`
+      gauge hedgerow_actor_memory_used_bytes ${by("use", used)}
+        Estimated bytes of the messages and steps of this node's actors, and of other nodes' steps in its workers.
+      gauge hedgerow_actor_memory_waiting_steps ${stepQueue.size}
+        Steps of this node's actors that wait for memory.`;
+  }
+
+  /** Whether further alarms and queued calls of the prefix should stay in the database, since a waiting one costs memory too. */
+  isBackedUp(prefix: string): boolean {
+    const { waitingAttempts } = this.stepsOf(prefix);
+    if (waitingAttempts.size < BACKED_UP.attempts) return false;
+    const [oldest] = waitingAttempts;
+    return oldest !== undefined && this.clock.now() - oldest.since >= BACKED_UP.ms;
+  }
+
   recordResult(prefix: string, bytes: number): void {
     const steps = this.stepsOf(prefix);
     steps.resultBytes += RESULT_WEIGHT * (bytes - steps.resultBytes);
   }
 }
 
-/** Whether further alarms and queued calls of the prefix should stay in the database, since each waiting one costs memory too. */
-export function isBackedUp({ waitingAttempts }: PrefixSteps): boolean {
-  return waitingAttempts >= MAX_WAITING_ATTEMPTS;
-}
-
 function newPrefixSteps(): PrefixSteps {
-  return { resultBytes: 0, waitingAttempts: 0 };
+  return { resultBytes: 0, waitingAttempts: new Set() };
 }

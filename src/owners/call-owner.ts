@@ -36,10 +36,12 @@ export async function callOwner<T>(
     } catch (error) {
       const failure = HedgerowError.from(error);
       const hasWaited = HedgerowError.is(failure, "timeout");
-      pauseMs = hasWaited ? 0 : backoffMs(runtime.random, tries, 10, 500);
+      // A full owner must read each attempt to refuse it, so the pauses grow up to the delay that it asks for.
+      const fullForMs = failure.code === "overloaded" ? (failure.retryDelayMs ?? 0) : 0;
+      pauseMs = hasWaited ? 0 : backoffMs(runtime.random, tries, 10, Math.max(500, fullForMs));
       if (owner === null)
         pauseMs = Math.min(pauseMs, Math.max(1, ownerlessUntil - runtime.clock.now()));
-      const isLate = pauseMs + unavailableForMs(failure) >= operation.remainingMs();
+      const isLate = pauseMs + fullForMs + unavailableForMs(failure) >= operation.remainingMs();
       if (!mayRetry(failure) || isLate) throw failure;
     }
     const over = Promise.withResolvers<void>();

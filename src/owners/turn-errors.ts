@@ -4,6 +4,9 @@ import { printedCommand } from "../runtime/printed-command.ts";
 import type { Caller } from "./callers.ts";
 import { storeUnavailableError } from "./store-errors.ts";
 
+/** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
+export const CALLER_MARGIN_MS = 1_000;
+
 /** The work that has a key's turn. */
 export interface BusyHandler {
   readonly key: string;
@@ -73,7 +76,7 @@ export function shortOfMemoryError(key: string, restMs = 0): HedgerowError {
   const problem = `the running steps of the service of ${JSON.stringify(key)} take its share of the owner's memory`;
   const fix =
     "make its handlers faster or its states smaller, raise the nodes' memory limit, or add nodes";
-  return notStartedError("overloaded", `${problem}: ${fix}`, Math.ceil(restMs));
+  return notStartedError("overloaded", `${problem}: ${fix}`, Math.ceil(restMs) + CALLER_MARGIN_MS);
 }
 
 export function cycleError(cycle: readonly Caller[]): HedgerowError {

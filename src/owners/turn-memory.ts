@@ -130,13 +130,13 @@ export class TurnMemory {
     const { memory, key, turn, depth, moved, operation } = this.options;
     const { clock, stepQueue } = memory;
     const waitMs = operation ? MESSAGE_WAIT_SHARE * operation.remainingMs() : OTHER_WAIT_MS;
-    const deadline = clock.now() + waitMs;
-    const steps = memory.stepsOf(this.#prefix);
-    const attempts = operation === null ? 1 : 0;
+    const wait = { since: clock.now() };
+    const deadline = wait.since + waitMs;
+    const { waitingAttempts } = memory.stepsOf(this.#prefix);
     const amount = this.#bytes;
     const { promise, resolve: end } = Promise.withResolvers<Share | null>();
     turn.enterStage("memory");
-    steps.waitingAttempts += attempts;
+    if (operation === null) waitingAttempts.add(wait);
     stepQueue.add({
       amount,
       isResumed,
@@ -146,7 +146,7 @@ export class TurnMemory {
       end,
     });
     this.#share = await promise;
-    steps.waitingAttempts -= attempts;
+    waitingAttempts.delete(wait);
     turn.enterStage("read");
     if (this.#share !== null) this.#held = amount;
     else if (moved.aborted) throw keyMovedError(key);

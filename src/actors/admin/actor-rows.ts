@@ -6,7 +6,7 @@ import { HedgerowError, messageOf } from "../../errors.ts";
 import type { Log } from "../../keys/log.ts";
 import { isTombstone, markOf } from "../../keys/marks.ts";
 import { isPurge } from "../../keys/read/hidden-versions.ts";
-import { PAGE_SIZE } from "../../keys/read/page.ts";
+import { OMITS_LARGE_VALUE, PAGE_SIZE } from "../../keys/read/page.ts";
 import { ALARM_ROOTS, CALL_ROWS, keyOfCompanionRow } from "../../keys/read/prefix-rules.ts";
 import { MAX_WRITE_KEYS } from "../../keys/write.ts";
 import type { Operation } from "../../runtime/operation.ts";
@@ -58,11 +58,16 @@ export class ActorRows {
     this.#rowKeys = [key, ...ALARM_ROOTS.map((root) => root + key)];
   }
 
-  /** The newest versions of the state, the alarm and the named alarms, also if they are tombstones. */
-  readEntries(): Promise<(LogEntry | undefined)[]> {
+  /**
+   * The newest versions of the state, the alarm and the named alarms, also if they are tombstones. A change needs
+   * no state's value, and so leaves a large one in the database.
+   */
+  readEntries({ omitsLargeState = false } = {}): Promise<(LogEntry | undefined)[]> {
     const { reader } = this.options.log;
-    const read = async (row: string) =>
-      (await reader.get(row, { limit: 1, ...this.operation.limits() }))[0];
+    const read = async (row: string) => {
+      const valueLimit = { [OMITS_LARGE_VALUE]: omitsLargeState && row === this.key };
+      return (await reader.get(row, { limit: 1, ...valueLimit, ...this.operation.limits() }))[0];
+    };
     return Promise.all(this.#rowKeys.map(read));
   }
 
@@ -78,7 +83,7 @@ export class ActorRows {
     decide: (rows: KeyRows) => Edit<Result>,
   ): Promise<Result> {
     for (let tries = 0; tries < MAX_EDITS; tries++) {
-      const rows = keyRowsOf(await this.readEntries());
+      const rows = keyRowsOf(await this.readEntries({ omitsLargeState: true }));
       const { change, result } = decide(rows);
       if (change === null) return result;
       this.operation.check();
@@ -109,7 +114,10 @@ export class ActorRows {
    * `outcome_unknown`.
    */
   async #purgeRows(writer: ActorWriter): Promise<Erasure> {
-    const [entries, heads] = await Promise.all([this.readEntries(), this.#readHeads()]);
+    const [entries, heads] = await Promise.all([
+      this.readEntries({ omitsLargeState: true }),
+      this.#readHeads(),
+    ]);
     const rows = keyRowsOf(entries);
     const erased = { hadState: rows.state.value !== null, alarms: alarmsOf(rows).length };
     // Purge only if a row exists that is not purged yet. Each purge writes tombstones, which would keep the erased

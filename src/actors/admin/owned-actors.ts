@@ -5,6 +5,7 @@ import type { ChangeAlarmRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Caller } from "../../owners/callers.ts";
 import type { OwnTurn } from "../../owners/key-messages.ts";
 import type { Owners } from "../../owners/owners.ts";
+import { CALLER_MARGIN_MS } from "../../owners/turn-errors.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { AlarmAttempts } from "../alarms/attempts/alarm-attempts.ts";
@@ -19,9 +20,6 @@ import {
   wallMsOf,
 } from "./alarm-edits.ts";
 import { editAlarmOnce } from "./edit-alarm-once.ts";
-
-/** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
-const CALLER_MARGIN_MS = 1_000;
 
 interface OwnedActorsOptions {
   readonly clock: Clock;

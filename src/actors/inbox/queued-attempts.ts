@@ -4,7 +4,7 @@ import { errorFields, HedgerowError } from "../../errors.ts";
 import type { RunQueuedCallRequest } from "../../gen/hedgerow/v1/inbox_pb.ts";
 import { MAX_QUEUED_MESSAGE_BYTES } from "../../limits.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { type ActorMemory, isBackedUp } from "../../owners/actor-memory.ts";
+import type { ActorMemory } from "../../owners/actor-memory.ts";
 import type { OwnTurn } from "../../owners/key-messages.ts";
 import { isRecordedRejection } from "../../portable/actors/call-id.ts";
 import type { CallProgress, InboxStore } from "../../store/inbox-ports.ts";
@@ -111,7 +111,7 @@ export class QueuedAttempts {
   windowOf(prefix: string): number {
     const { slots, memory } = this.options;
     const window = slots.windowOf(queuedShareOf(prefix));
-    return isBackedUp(memory.stepsOf(prefix)) ? Math.min(window, BACKED_UP_KEYS) : window;
+    return memory.isBackedUp(prefix) ? Math.min(window, BACKED_UP_KEYS) : window;
   }
 
   /** Whether no process takes the prefix's steps, so its calls can only rest. */

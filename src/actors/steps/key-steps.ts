@@ -8,7 +8,6 @@ import { checkText, exceeds } from "../../limits.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import type { TraceCall } from "../../observe/trace-context.ts";
-import { isBackedUp } from "../../owners/actor-memory.ts";
 import type { StepHandler, StepMessage } from "../../owners/key-messages.ts";
 import type { Owners } from "../../owners/owners.ts";
 import type { AbandonedHandlersOptions } from "../../portable/messages/abandoned-handlers.ts";
@@ -220,7 +219,7 @@ export class KeySteps {
     const { runtime, log, owners, shutdown } = this.options;
     const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
     if (prefix === null) return { kind: "no_alarm" };
-    if (!cue.force && isBackedUp(owners.messages.memory.stepsOf(prefix))) return { kind: "busy" };
+    if (!cue.force && owners.messages.memory.isBackedUp(prefix)) return { kind: "busy" };
     let pauseMs = 0;
     const turn = await owners.messages.takeTurn(key, "onAlarm", TURN_TIMEOUT_MS);
     try {

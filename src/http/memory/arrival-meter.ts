@@ -10,6 +10,7 @@ const LARGE_BYTES = 512 * 1024;
 const WITH_RENEWALS: ReadonlySet<string> = new Set(
   [HedgerowService.method.batchClaims, RunService.method.renewRuns].map(pathOf),
 );
+const RESULTS = pathOf(HedgerowService.method.finishDeliveries);
 
 /** Bytes of the arriving requests, by kind. So neither large requests nor those of other methods keep out a batch of renewals. */
 export type ArrivingBytes = Record<"claims" | "medium" | "large", number>;
@@ -38,8 +39,9 @@ export class ArrivalMeter implements BodyMeter {
     this.#setBytes(length);
   }
 
+  /** A node that is not a worker's home holds its results until the home has them. */
   onBodyReceived(): void {
-    this.release();
+    if (this.path !== RESULTS) this.release();
   }
 
   release(): void {

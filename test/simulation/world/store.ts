@@ -247,7 +247,10 @@ export class StoreLink {
         newest: (prefix, at, start, size, options) =>
           this.#call("newest", options, () => log.newest(prefix, at, start, size)),
         time: (options) => this.#call("time", options, () => log.time()),
-        read: (key, limit, options) => this.#call("get", options, () => log.read(key, limit)),
+        read: (key, limit, options) =>
+          this.#call("get", options, () =>
+            log.read(key, limit, { omitsLargeValue: options?.omitsLargeValue }),
+          ),
         readPage: (key, before, size, options) =>
           this.#call("read a page", options, () => log.readPage(key, before, size)),
         readAfter: (key, after, limit, options) =>

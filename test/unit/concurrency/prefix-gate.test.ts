@@ -31,6 +31,29 @@ test("each service leaves calls to the next, and 24 full ones stay within the li
   expect(counts.reduce((sum, each) => sum + each)).toBeLessThanOrEqual(10_000);
 });
 
+test.each([
+  [1, 6_750, 1_688],
+  [2, 7_714, 965],
+  [20, 8_307, 520],
+  [200, 8_307, 520],
+])(
+  "a service with %d full prefixes takes %d calls, and leaves %d to the next",
+  (count, own, left) => {
+    const gate = new PrefixGate(new ManualClock(), () => 10_000);
+    const calls = Array.from({ length: count }, (_, n) => callOf(`${n}/`, { service: "greedy" }));
+    const taken = calls.flatMap((call) => fill(gate, call).admissions);
+    expect([taken.length, fill(gate, callOf("next/")).admissions.length]).toEqual([own, left]);
+  },
+);
+
+test("a service's hung prefixes leave calls to its other prefixes", () => {
+  const gate = new PrefixGate(new ManualClock(), () => 10_000);
+  const counts = ["a/", "b/", "c/"].map(
+    (prefix) => fill(gate, callOf(prefix, { service: "one" })).admissions.length,
+  );
+  expect(counts).toEqual([6_750, 964, 50]);
+});
+
 test("bytes are divided as calls are, and the error names the limit", () => {
   const gate = new PrefixGate(
     new ManualClock(),

@@ -193,7 +193,8 @@ test("handlers that ignore their signals hold a limited size of states at their 
     story.callOrders(200, 500, first);
     story.pass(600);
   }
-  expect(story.orders.begun).toBeWithin(1_000, 1_300);
+  // A prefix gets two thirds of 192 MiB, and a state counts three times.
+  expect(story.orders.begun).toBeWithin(650, 800);
   story.timeGames(1);
 });
 

@@ -42,7 +42,11 @@ test("when one commit stores many attempts, the event loop turns between handler
   });
   const owned = { key: "games/7", signal, heldForMs: 60_000, timeoutMs: 60_000 };
   const attempt = {
-    turn: { owned, run: (_: unknown, handler: (context: unknown) => unknown) => handler(owned) },
+    turn: {
+      owned,
+      memory: { countResult: () => null },
+      run: (_: unknown, handler: (context: unknown) => unknown) => handler(owned),
+    },
     ...{ prefix: "games/", name: "", number: 1, timeoutMs: 60_000, before: { at: 0 } },
     stored: { state: { value: "{}" }, alarm: { value: { at: 0 } } },
     slot: new DisposableStack(),

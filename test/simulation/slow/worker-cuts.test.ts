@@ -4,6 +4,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { LEASE_MS } from "../scenarios/world.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import * as brokenInbox from "../workers/broken-inbox-rules.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { cutFaultsOf } from "../workers/cut-faults.ts";
 import type { CutLayout, CutStep } from "../workers/cut-story.ts";
@@ -26,6 +27,8 @@ const STEPS = {
   "a slow message": { kind: "message", workMs: 3 * LEASE_MS },
   "a quick alarm": { kind: "alarm", workMs: 20 },
   "a slow alarm": { kind: "alarm", workMs: 3 * LEASE_MS },
+  "a quick queued call": { kind: "queued call", workMs: 20 },
+  "a slow queued call": { kind: "queued call", workMs: 3 * LEASE_MS },
 } as const satisfies Record<string, CutStep>;
 type StepName = keyof typeof STEPS;
 
@@ -33,6 +36,7 @@ const SHORT_FORM: [CutLayout, StepName][] = [
   [APART, "a quick message"],
   [APART, "a slow alarm"],
   [TOGETHER, "a slow message"],
+  [APART, "a quick queued call"],
 ];
 const LONG_FORM = [APART, TOGETHER, LEADING_HOME].flatMap((layout) =>
   (Object.keys(STEPS) as StepName[]).map((name): [CutLayout, StepName] => [layout, name]),
@@ -90,8 +94,34 @@ test.each([
   ],
   ["a home frees no slot", broken.keepSlots, "worker loses its stream", /^left behind: slots/],
 ])("control: if %s, a cut finds it", (_, breakRule, faultText, expected) => {
-  const cases = cutsOf(APART, "a slow alarm", faultText).flat().toReversed();
+  expectCutFinds(cutsOf(APART, "a slow alarm", faultText), breakRule, expected);
+});
+
+test.each([
+  [
+    "a call is deleted after its commit",
+    brokenInbox.deleteAfterCommit,
+    "a quick queued call",
+    "owner is killed",
+    /^51 stored 2 times/,
+  ],
+  [
+    "no attempt is taken back",
+    brokenInbox.keepBegunAttempts,
+    "a slow queued call",
+    "owner stops",
+    /^51 charged/,
+  ],
+] as const)(
+  "control of queued calls: if %s, a cut finds it",
+  (_, breakRule, step, faultText, expected) => {
+    expectCutFinds(cutsOf(APART, step, faultText), breakRule, expected);
+  },
+);
+
+function expectCutFinds(cuts: WorkerCut[][], breakRule: () => Disposable, expected: RegExp): void {
   using _broken = breakRule();
+  const cases = cuts.flat().toReversed();
   const isFound = cases.some(({ run }) => run().violations.some((each) => expected.test(each)));
   expect(isFound).toBe(true);
-});
+}

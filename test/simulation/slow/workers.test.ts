@@ -42,7 +42,7 @@ testSeeds(
   ledgers,
 );
 testSeeds(
-  "the trouble of other keys in a worker fails no healthy alarm, and no message passes a due one",
+  "the trouble of other keys in a worker fails no healthy alarm or queued call, and no message passes a due one",
   "workerTroubles",
   { short: 3, long: 60 },
   troubles,
@@ -78,8 +78,8 @@ test("six runs break no promise, and cover the faults of workers, replies, alarm
 
 test("four rollouts fail no call, and interrupt slow steps", () => {
   const runs = [1, 2, 5, 6].map((seed) => cleanRun("workerRollouts", runRolloutSeed(seed)).counts);
-  for (const { replied, alarms } of runs)
-    expect([replied > 100, alarms > 20]).toEqual([true, true]);
+  for (const { replied, alarms, queued } of runs)
+    expect([replied > 100, alarms > 20, queued > 30]).toEqual([true, true, true]);
   expect(runs.some(({ interrupted }) => interrupted > 0)).toBe(true);
 });
 
@@ -178,6 +178,15 @@ test.each([
     [/^51 stalled/],
   ],
   ["owners ignore all sweeps", brokenInbox.ignoreSweeps, shortSteps, 6, [/^51 stuck/]],
+  ["no attempt is taken back", brokenInbox.keepBegunAttempts, rollouts, 2, [/^51 charged/]],
+  [
+    "a deciding attempt shares its worker",
+    broken.shareReservedWorkers,
+    troubles,
+    1,
+    [/^51 charged/],
+  ],
+  ["no crash decides", broken.hideLoneCrashes, troubles, 1, [/^51 not stopped/]],
 ])(
   "control of queued calls: if %s, the checkers find it",
   (_, breakRule, violationsOf, seed, expected) => {

@@ -7,8 +7,10 @@ import {
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { Story } from "../scenarios/world.ts";
 import { Balancer } from "../workers/balancer.ts";
+import { type Ledger, LedgerQueue } from "../workers/ledger-queue.ts";
 import { SimulatedWorker } from "../workers/simulated-worker.ts";
 import { isUp, type SimulatedNode } from "../world/cluster.ts";
+import type { InboxRow } from "../world/inbox-table.ts";
 import { Machine } from "../world/machine.ts";
 import { PlainProcess } from "./plain-process.ts";
 import {
@@ -25,11 +27,13 @@ const HEALTHY: readonly Manner[] = ["ticks", "slow", "once"];
 const REPLY_MS = 1_000;
 /** Milliseconds within which alarms must have failed that crash their process at once. Ten attempts take longer. */
 const CRASHES_MS = 300_000;
+/** Milliseconds after the trouble within which all queued calls must have run. */
+const DRAIN_MS = 300_000;
 
 export interface TroubleRun {
   readonly seed: number;
   readonly violations: readonly string[];
-  readonly counts: Readonly<Record<"crashes" | "alarmsFirst", number>>;
+  readonly counts: Readonly<Record<"crashes" | "alarmsFirst" | "queued", number>>;
 }
 
 /**
@@ -42,7 +46,7 @@ export function runTroubleSeed(seed: number): TroubleRun {
 
 /**
  * Like `runTroubleSeed`, but three owners share one worker. A worker of another service stays attached all the time, and in
- * even seeds a second worker of the troubled service runs too.
+ * even seeds a second worker of the troubled service runs too. Queued calls share the trouble, and one of them crashes its worker.
  */
 export function runTroubleSeedOnWorkers(seed: number): TroubleRun {
   return runTrouble(new TroubleStory(seed, "workers"), seed);
@@ -52,8 +56,9 @@ function runTrouble(story: TroubleStory, seed: number): TroubleRun {
   [() => story.block(), () => story.crash(), () => story.stop()][seed % 3]?.();
   story.pass(15_000);
   const { alarmsFirst } = story.service;
-  const violations = [...story.service.violations, ...story.wrong];
-  return { seed, violations, counts: { crashes: story.crashes, alarmsFirst } };
+  const violations = [...story.drainQueue(), ...story.service.violations, ...story.wrong];
+  const queued = story.queue?.count ?? 0;
+  return { seed, violations, counts: { crashes: story.crashes, alarmsFirst, queued } };
 }
 
 function keysOf(prefix: string, manner: Manner | "plain", count: number): string[] {
@@ -62,6 +67,8 @@ function keysOf(prefix: string, manner: Manner | "plain", count: number): string
 
 class TroubleStory extends Story {
   readonly service: TroubledService;
+  /** null without workers. */
+  readonly queue: LedgerQueue | null;
   crashes = 0;
   /** The keys whose alarms were ever stored as failed. */
   readonly #failed = new Set<string>();
@@ -78,10 +85,12 @@ class TroubleStory extends Story {
       statePrefixes: [...Object.keys(ALARM_LIMITS), ...(hasWorkers ? [OTHER_PREFIX] : [])],
       stepRunner: isAttached ? undefined : (self.story as TroubleStory).#libraryRunner(),
     });
-    const flags = { attach: () => isAttached, workers: () => hasWorkers };
+    const flags = { attach: () => isAttached, workers: () => hasWorkers, hasInbox: hasWorkers };
     super({ nodes: 0, leaseMs: 2_000, ...flags, configure }, seed);
     self.story = this;
     this.service = new TroubledService(this.cluster.prng.fork());
+    this.queue = hasWorkers ? new LedgerQueue(this.cluster) : null;
+    this.cluster.inbox.onChanged.add((row) => this.#onCallChanged(row));
     this.cluster.database.observe({
       erased: () => {},
       inserted: (rows) => {
@@ -112,6 +121,7 @@ class TroubleStory extends Story {
     const plain = Object.keys(ALARM_LIMITS).flatMap((prefix) => keysOf(prefix, "plain", 2));
     for (let i = 0; i < 60; i++) {
       this.#sendAnyway(this.cluster.prng.pick(limited));
+      this.#queue(this.cluster.prng.pick(limited), { workMs: 100 });
       const key = this.cluster.prng.pick(plain);
       const { error } = this.outcome(this.#send(key, {}, REPLY_MS));
       if (error !== null) this.service.violations.push(`48 no room: ${key}: ${error.message}`);
@@ -125,20 +135,27 @@ class TroubleStory extends Story {
     const { scheduler, prng } = this.cluster;
     for (const [i, key] of crashing.entries()) this.#setAlarms([key], 2_000 + i * prng.int(12_000));
     const end = scheduler.now + CRASHES_MS;
+    // The healthy call behind the crashing one must wait for the operator.
+    const call = this.#queue("b/plain/1", { crashes: true });
+    this.#queue("b/plain/1");
     const running = () => crashing.filter((key) => !this.#failed.has(key));
-    while (running().length > 0 && scheduler.now < end) {
+    while ((running().length > 0 || call?.state === "waiting") && scheduler.now < end) {
       if (this.crashes < 6) this.#sendAnyway("b/plain/0", { crashes: true });
       this.#sendAnyway(`a/ticks/${prng.int(6)}`);
+      if (prng.chance(0.3)) this.#queue(`a/plain/${prng.int(6)}`, { workMs: 600 });
       this.pass(prng.between(100, 900));
     }
     for (const key of running()) this.service.violations.push(`48 not failed: ${key}`);
+    if (call?.state === "waiting") this.service.violations.push(`51 not stopped: ${call.key}`);
+    if (call) this.cluster.inbox.discard(call.id);
   }
 
-  /** Each stop of the node or of the service interrupts the slow alarms. */
+  /** Each stop of the node or of the service interrupts the slow alarms, and a slow queued call. */
   stop(): void {
     const { cluster } = this;
     this.#setAlarms(keysOf("b/", "slow", 2), 0);
     for (let i = 0; i < 5; i++) {
+      this.#queue("b/plain/0", { workMs: 9_000 });
       const since = this.#wallMs;
       const hasBegun = () => (this.service.alarmRanAt.get("b/slow/0") ?? 0) >= since;
       cluster.scheduler.runUntilDone(cluster.scheduler.now + 30_000, hasBegun);
@@ -155,6 +172,17 @@ class TroubleStory extends Story {
         cluster.restart(this.#node);
       }
     }
+  }
+
+  /** Passes time until no queued call waits. Returns the violations of promise 51. */
+  drainQueue(): string[] {
+    if (this.queue === null) return [];
+    const { scheduler, inbox } = this.cluster;
+    scheduler.runUntilDone(this.now + DRAIN_MS, () => inbox.waiting.length === 0);
+    return this.queue.violations((key) => {
+      const [entry] = this.value(this.#node.core.log.get(key));
+      return entry === undefined ? null : (JSON.parse(entry.value) as Ledger);
+    });
   }
 
   get #node(): SimulatedNode {
@@ -221,6 +249,19 @@ class TroubleStory extends Story {
     this.#send(key, order).catch((error: unknown) => {
       if (HedgerowError.from(error).code === "internal") this.service.violations.push(`${error}`);
     });
+  }
+
+  #queue(key: string, order: Partial<TroubleOrder> = {}): Readonly<InboxRow> | undefined {
+    return this.queue?.queue(
+      key,
+      { ...order, sentAt: this.#wallMs },
+      order.crashes ? "crash" : "write",
+    );
+  }
+
+  #onCallChanged({ key, message, state, error }: Readonly<InboxRow>): void {
+    if (state === "stopped" && !(JSON.parse(message) as TroubleOrder).crashes)
+      this.service.violations.push(`51 charged: a call of ${key} has stopped: ${error}`);
   }
 
   #onStored(key: string, alarm: StoredAlarm): void {

@@ -3,10 +3,11 @@ import { jsonOf } from "../../../src/portable/messages/message-data.ts";
 import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
+import type { Ledger } from "../workers/ledger-queue.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
 
-/** The limit of concurrent alarms of each prefix. */
+/** The limit of concurrent alarms and queued calls of each prefix. */
 export const ALARM_LIMITS = { "a/": 192, "b/": 192, "few/": 2 } as const;
 /** Concurrent handlers of a process, as in Python. */
 const THREADS = 256;
@@ -23,6 +24,10 @@ export interface TroubleOrder {
   readonly sentAt: number;
   readonly alarmInMs?: number;
   readonly crashes?: true;
+  /** Only a queued call has it. */
+  readonly label?: string;
+  /** Milliseconds that a queued call takes. Default 0. */
+  readonly workMs?: number;
 }
 
 /** One start of the service. */
@@ -31,11 +36,11 @@ export interface ServiceHost {
   readonly crash: () => void;
 }
 
-/** The threads and the running alarms of one start. */
+/** The threads and the running attempts of one start. */
 interface Pool {
   threads: number;
   readonly waiting: (() => void)[];
-  readonly alarms: Map<string, number>;
+  readonly attempts: Map<string, number>;
 }
 
 export function mannerOf(key: string): Manner {
@@ -60,26 +65,44 @@ export class TroubledService {
         initial: {},
         alarmTimeoutMs: ALARM_TIMEOUT_MS,
         maxConcurrentAlarms: limit,
-        onMessage: (_: object, data: Uint8Array, step: KeyStep<null>) =>
-          this.#inThread(host, () => this.#onMessage(host, jsonOf(data) as TroubleOrder, step)),
+        onMessage: (state: Ledger, data: Uint8Array, step: KeyStep<null>) => {
+          const order = jsonOf(data) as TroubleOrder;
+          const { label, workMs = 0 } = order;
+          if (label === undefined)
+            return this.#inThread(host, () => this.#onMessage(host, order, step));
+          return this.#inSlot(host, prefix, limit, async () => {
+            await this.#onMessage(host, order, step);
+            await sleep(host.machine(), workMs);
+            (state.labels ??= []).push(label);
+          });
+        },
         onAlarm: (_: object, step: KeyStep<null>) =>
-          this.#inThread(host, async ({ alarms }) => {
-            const running = (alarms.get(prefix) ?? 0) + 1;
-            alarms.set(prefix, running);
-            if (running > limit) this.violations.push(`48 over the limit: ${running} of ${prefix}`);
-            await this.#onAlarm(host, step);
-            alarms.set(prefix, (alarms.get(prefix) as number) - 1);
-          }),
+          this.#inSlot(host, prefix, limit, () => this.#onAlarm(host, step)),
       },
     ]);
     return stepRunnerOf({ keyStates: Object.fromEntries(entries) });
+  }
+
+  #inSlot(
+    host: ServiceHost,
+    prefix: string,
+    limit: number,
+    work: () => Promise<void>,
+  ): Promise<void> {
+    return this.#inThread(host, async ({ attempts }) => {
+      const running = (attempts.get(prefix) ?? 0) + 1;
+      attempts.set(prefix, running);
+      if (running > limit) this.violations.push(`48 over the limit: ${running} of ${prefix}`);
+      await work();
+      attempts.set(prefix, (attempts.get(prefix) as number) - 1);
+    });
   }
 
   async #inThread(host: ServiceHost, work: (pool: Pool) => Promise<void>): Promise<void> {
     const pool: Pool = this.#pools.get(host.machine()) ?? {
       threads: 0,
       waiting: [],
-      alarms: new Map(),
+      attempts: new Map(),
     };
     this.#pools.set(host.machine(), pool);
     if (++pool.threads > THREADS) await new Promise<void>((run) => void pool.waiting.push(run));

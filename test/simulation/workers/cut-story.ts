@@ -18,7 +18,7 @@ const RIVAL_MS = { every: 400, timeout: 600 } as const;
 
 /** The step that gets the fault. */
 export interface CutStep {
-  readonly kind: "message" | "alarm";
+  readonly kind: "message" | "alarm" | "queued call";
   /** Milliseconds that its first handler takes, unless its signal aborts. */
   readonly workMs: number;
 }
@@ -41,7 +41,7 @@ export class WorkerCutStory extends WorkerStory {
   readonly worker: SimulatedWorker;
   readonly key: string;
   readonly overlaps = new OverlapChecker(this.cluster.scheduler);
-  /** `attempt` of each call of the alarm's handler. */
+  /** `attempt` of each call of the handler of the alarm or the queued call. */
   readonly attempts: number[] = [];
   /** "replied" or the error's code; null while the message has no result. */
   result: string | null = null;
@@ -54,7 +54,13 @@ export class WorkerCutStory extends WorkerStory {
     keepLines: boolean,
   ) {
     const count = 2 + Math.max(layout.owner, layout.home, layout.forwarder);
-    super({ nodes: count, generations: true, workersClock: clockOf, keepLines });
+    super({
+      nodes: count,
+      generations: true,
+      hasInbox: step.kind === "queued call",
+      workersClock: clockOf,
+      keepLines,
+    });
     const nodes: readonly SimulatedNode[] = this.leaderFirst();
     this.owner = nodes[layout.owner] as SimulatedNode;
     this.home = nodes[layout.home] as SimulatedNode;
@@ -67,9 +73,11 @@ export class WorkerCutStory extends WorkerStory {
     if (step.kind === "alarm") this.value(this.call("set", 1_000));
   }
 
-  /** Sends the message. An alarm fires by itself. */
+  /** Sends the message, or queues the call. An alarm fires by itself. */
   begin(): void {
-    if (this.step.kind === "alarm") return;
+    if (this.step.kind === "queued call")
+      this.cluster.inbox.queue(this.key, JSON.stringify({ method: "move" }));
+    if (this.step.kind !== "message") return;
     void this.call("move", 15_000)
       .then(
         () => "replied",
@@ -98,6 +106,7 @@ export class WorkerCutStory extends WorkerStory {
         const { method } = jsonOf(data) as { method: string };
         if (method === "set") step.setAlarm(50);
         if (method !== "move") return;
+        if (this.step.kind === "queued call") this.attempts.push(step.attempt);
         game.moves++;
         await this.#work(worker, step);
       },

@@ -1,18 +1,26 @@
 import type { KeyStep } from "../../../src/api/key-states.ts";
-import { HedgerowError } from "../../../src/errors.ts";
+import { HedgerowError, Rejected } from "../../../src/errors.ts";
 import type { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
+import { UNKNOWN_METHOD } from "../../../src/portable/values/actor-arguments.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { type Game, PREFIX } from "../scenarios/step-story.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
+import { type Ledger, LedgerQueue } from "./ledger-queue.ts";
 import { LeftoverChecker } from "./leftover-checker.ts";
 import type { SimulatedWorker } from "./simulated-worker.ts";
+import { StallChecker } from "./stall-checker.ts";
 import { WorkerFleet } from "./worker-fleet.ts";
 import { WorkerStory } from "./worker-story.ts";
 
 const KEYS: readonly string[] = Array.from({ length: 24 }, (_, i) => `${PREFIX}${i}`);
 /** Mean milliseconds between two calls. */
 const PAUSE_MS = 25;
+/** Probability that a queued call goes with a direct one. */
+const QUEUED_SHARE = 0.25;
+/** The methods of queued calls, by the version of the service. */
+const METHODS: Readonly<Record<number, readonly string[]>> = { 1: ["add"], 2: ["add", "addLater"] };
 /** Maximum milliseconds of a handler. Most end within the half second that a stop gives them, and the others run again. */
 const WORK_MS = { quick: 100, slow: 900 } as const;
 /** Milliseconds of an attachment after which its close no longer counts as a crash. */
@@ -21,27 +29,35 @@ const MIN_LIFE_MS = 3_100;
 export interface RolloutRun {
   readonly seed: number;
   readonly violations: readonly string[];
-  readonly counts: Readonly<Record<"replied" | "alarms" | "interrupted" | "longestMs", number>>;
+  readonly counts: Readonly<
+    Record<"replied" | "alarms" | "queued" | "interrupted" | "longestMs", number>
+  >;
 }
 
 /**
  * Replaces all workers by a new version, and restarts all nodes, under load and without any other fault. Odd seeds do both at
- * the same time. No call may fail, and no attempt of an alarm may count. A service has one to four workers.
+ * the same time. No call may fail, and no attempt of an alarm or a queued call may count. A service has one to four workers.
+ * Half of the keys begin with a queued call whose method only the new version has.
  */
 export function runRolloutSeed(seed: number): RolloutRun {
   const leftovers = new LeftoverChecker();
   const story = new RolloutStory(seed, leftovers);
-  const { fleet, failures, counts } = story;
+  const { fleet, failures, counts, queue } = story;
   fleet.scaleUpTo(1 + (Math.floor(seed / 2) % 4));
   story.pass(MIN_LIFE_MS);
+  for (const key of KEYS.slice(0, KEYS.length / 2)) queue.queue(key, { method: "addLater" });
   story.sendUntilDone();
   if (seed % 2 === 1) story.finish(Promise.all([story.replaceWorkers(), story.restartNodes()]));
   else story.finish(story.replaceWorkers().then(() => story.restartNodes()));
+  const stalled = new StallChecker(story.cluster, leftovers).drain(0);
+  story.pass(6_000); // the last alarms fire
 
   const games = KEYS.map((key) => story.read<Game>(key));
   const moves = games.reduce((sum, game) => sum + (game?.moves ?? 0), 0);
   const violations = [
     ...failures,
+    ...stalled,
+    ...queue.violations((key) => story.read(key)),
     ...(moves === counts.replied ? [] : [`45 ${counts.replied} replies, but ${moves} moves`]),
     ...KEYS.filter((key) => story.alarmOf(key) !== null).map((key) => `46 never rang: ${key}`),
     ...fleet.overlaps.violations,
@@ -51,11 +67,12 @@ export function runRolloutSeed(seed: number): RolloutRun {
   ];
   for (const worker of fleet.running) void worker.close();
   violations.push(...leftovers.checkWithoutWorkers(story.cluster));
-  return { seed, violations, counts };
+  return { seed, violations, counts: { ...counts, queued: queue.count } };
 }
 
 class RolloutStory extends WorkerStory {
   readonly fleet = new WorkerFleet(this.cluster, (worker) => this.#stepsOf(worker, 1));
+  readonly queue = new LedgerQueue(this.cluster);
   readonly failures: string[] = [];
   readonly counts = { replied: 0, alarms: 0, interrupted: 0, longestMs: 0 };
   readonly #prng = this.cluster.prng.fork();
@@ -70,7 +87,7 @@ class RolloutStory extends WorkerStory {
   #isDone = false;
 
   constructor(seed: number, { clockOf }: LeftoverChecker) {
-    super({ generations: true, drift: true, workersClock: clockOf }, {}, seed);
+    super({ generations: true, drift: true, hasInbox: true, workersClock: clockOf }, {}, seed);
   }
 
   sendUntilDone(): void {
@@ -83,6 +100,7 @@ class RolloutStory extends WorkerStory {
     const from = this.#prng.pick(this.running.filter((node) => node !== this.#leaving));
     const call = this.#call(from).finally(() => this.#calls.delete(call));
     this.#calls.set(call, from);
+    if (this.#prng.chance(QUEUED_SHARE)) this.queue.queue(this.#prng.pick(KEYS), { method: "add" });
     this.cluster.scheduler.after(this.#prng.between(0, 2 * PAUSE_MS), () => this.sendUntilDone());
   }
 
@@ -112,12 +130,11 @@ class RolloutStory extends WorkerStory {
     }
   }
 
-  /** Passes time until the rollout, the calls and their alarms have ended. */
+  /** Passes time until the rollout and the direct calls have ended. */
   finish(rollout: Promise<unknown>): void {
     this.value(rollout);
     this.#isDone = true;
     this.value(Promise.all(this.#calls.keys()));
-    this.pass(6_000);
   }
 
   async #when(holds: () => boolean): Promise<void> {
@@ -148,24 +165,38 @@ class RolloutStory extends WorkerStory {
         throw error;
       });
     };
+    const checkAttempt = ({ key, attempt }: KeyStep<null>, promise: number) => {
+      if (attempt > 1 && !this.#excused.has(key))
+        this.failures.push(
+          `${promise} charged: attempt ${attempt} of ${key} at ${this.now.toFixed(1)}`,
+        );
+    };
+    const methods = METHODS[version] as readonly string[];
     const handlers = {
       initial: { moves: 0, rings: 0 },
       version,
       ...(version > 1 && { migrate: (json: object) => json }),
-      onMessage: async (game: Game, _: Uint8Array, step: KeyStep<null>) => {
-        game.moves++;
+      onMessage: async (game: Game & Ledger, data: Uint8Array, step: KeyStep<null>) => {
+        const message = textOf(data);
+        if (message === "move") game.moves++;
+        else {
+          const { method, label } = JSON.parse(message);
+          if (!methods.includes(method)) throw new Rejected(UNKNOWN_METHOD, method);
+          checkAttempt(step, 51);
+          (game.labels ??= []).push(label);
+        }
         if (prng.chance(0.3)) step.setAlarm(prng.int(500));
         await work(step);
       },
       onAlarm: async (game: Game, step: KeyStep<null>) => {
-        const { key, attempt } = step;
-        if (attempt > 1 && !this.#excused.has(key))
-          this.failures.push(`48 charged: attempt ${attempt} of ${key} at ${this.now.toFixed(1)}`);
+        checkAttempt(step, 48);
         this.counts.alarms++;
         game.rings++;
         await work(step);
       },
     };
-    return stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+    const runner = stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+    runner.methodsOf = () => methods;
+    return runner;
   }
 }

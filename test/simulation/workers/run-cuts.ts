@@ -6,13 +6,20 @@ import { LeftoverChecker } from "./leftover-checker.ts";
 import { shardTokensOf } from "./shard-tokens.ts";
 import { SHARDS } from "./worker-story.ts";
 
-/** Milliseconds within which the step must be done. A lost request costs an alarm its timeout of 30 s. */
+/** Milliseconds within which the step must be done. A lost request costs an attempt its timeout of 30 s. */
 const DONE_WITHIN_MS = 45_000;
 /** The lines of the trace that belong to a step's way, before and after its handler has ended. */
-const WAY_OUT = /DeliverToOwner$|RingAlarms$|commit|RunStep$|WatchAttachment response|the handler/;
+const WAY_OUT =
+  /DeliverToOwner$|RingAlarms$|TakeQueuedKeys reply|next calls|a call|commit|RunStep$|WatchAttachment response|the handler/;
 const WAY_BACK = /FinishDeliveries|ForwardWorkerCall|RunStep reply|commit|DeliverToOwner reply/;
 /** The errors after which a step may have been stored. */
 const UNKNOWN_CODES: readonly string[] = ["timeout", "outcome_unknown"];
+
+const VIOLATIONS_OF = {
+  message: messageViolations,
+  alarm: alarmViolations,
+  "queued call": queuedViolations,
+} as const;
 
 /** One fault just before one point of the step's way. */
 interface Cut {
@@ -82,7 +89,12 @@ function run(layout: CutLayout, step: CutStep, cut: Cut | null, keepLines: boole
   });
   story.begin();
   const isDone = () =>
-    story.now >= calmAt && (step.kind === "alarm" ? isStored : story.result !== null);
+    story.now >= calmAt &&
+    {
+      message: story.result !== null,
+      alarm: isStored,
+      "queued call": cluster.inbox.waiting.length === 0,
+    }[step.kind];
   const hasEnded = scheduler.runUntilDone(story.now + DONE_WITHIN_MS, isDone);
   story.pass(10); // the last responses arrive
   const lastError = cut && story.outcome(story.call("look", DONE_WITHIN_MS)).error;
@@ -91,7 +103,7 @@ function run(layout: CutLayout, step: CutStep, cut: Cut | null, keepLines: boole
     ...(hasEnded ? [] : [`the step is not done after ${DONE_WITHIN_MS} ms`]),
     ...(lastError ? [`after the fault a call ended with ${lastError.message}`] : []),
     ...(hasMoved ? ["a fault of a worker has moved a shard or the leadership"] : []),
-    ...(step.kind === "alarm" ? alarmViolations : messageViolations)(story, cut?.fault),
+    ...VIOLATIONS_OF[step.kind](story, cut?.fault),
     ...story.overlaps.violations,
     ...story.wrong,
   ];
@@ -115,13 +127,29 @@ function messageViolations(story: WorkerCutStory, fault: CutFault | undefined): 
 }
 
 function alarmViolations(story: WorkerCutStory, fault: CutFault | undefined): string[] {
-  const { attempts, key } = story;
+  const { key } = story;
   const { rings = 0 } = story.read<Game>(key) ?? {};
-  const isCharged = fault?.isPlanned && attempts.some((attempt) => attempt > 1);
   return [
     ...(rings === 1 && story.alarmOf(key) === null ? [] : [`46 stored ${rings} times`]),
-    ...(isCharged ? [`48 charged: attempts ${attempts.join()}`] : []),
+    ...chargeViolations(story, fault, 48),
   ];
+}
+
+function queuedViolations(story: WorkerCutStory, fault: CutFault | undefined): string[] {
+  const { moves = 0 } = story.read<Game>(story.key) ?? {};
+  return [
+    ...(moves === 1 ? [] : [`51 stored ${moves} times`]),
+    ...chargeViolations(story, fault, 51),
+  ];
+}
+
+function chargeViolations(
+  { attempts }: WorkerCutStory,
+  fault: CutFault | undefined,
+  promise: number,
+): string[] {
+  const isCharged = fault?.isPlanned && attempts.some((attempt) => attempt > 1);
+  return isCharged ? [`${promise} charged: attempts ${attempts.join()}`] : [];
 }
 
 /** Calls `onPoint` just before each point of the step's way. */

@@ -104,6 +104,8 @@ export class KeyQueues {
     private readonly clock: Clock,
     private readonly prefixOf: (key: string) => string,
     maxCalls = 0,
+    /** See `KeyMessages.explainWait`. */
+    private readonly explainWait: (key: string) => string | null = () => null,
   ) {
     this.#deadlines = new Deadlines(clock);
     this.#maxWaiting = Math.max(MAX_WAITING, maxCalls);
@@ -180,7 +182,8 @@ export class KeyQueues {
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0 && cycle.every(({ awaits }) => awaits)) throw cycleError(cycle);
     if (queue.isStuck) throw this.#stuckError(queue);
-    if (behindAlarms(queue) >= MAX_BEHIND_ALARMS) throw slotError(message.key, timeoutMs);
+    if (behindAlarms(queue) >= MAX_BEHIND_ALARMS)
+      throw slotError(message.key, timeoutMs, this.explainWait(message.key));
     if (this.#waiting >= this.#maxWaiting) {
       const problem = `${this.#maxWaiting} messages wait for their keys on this node already`;
       throw new HedgerowError("overloaded", `${problem}: try again later`);
@@ -287,7 +290,9 @@ export class KeyQueues {
     const queue = this.#queues.get(message.key) as KeyQueue;
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
-    if (queue.stage === "slot") return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs);
+    const fullWorkers = this.explainWait(message.key);
+    if (queue.stage === "slot" || fullWorkers !== null)
+      return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs, fullWorkers);
     if (queue.stage === "memory") return shortOfMemoryError(message.key, timeoutMs);
     const blocked = this.#blockedError(queue, timeoutMs);
     return blocked ?? notStartedError("timeout", this.#explainDelay(queue, waiter));

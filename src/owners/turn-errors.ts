@@ -65,7 +65,15 @@ export function behindStoreError(problem: string, restMs: number): HedgerowError
 }
 
 /** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
-export function slotError(key: string, restMs: number): HedgerowError {
+export function slotError(
+  key: string,
+  restMs: number,
+  fullWorkers: string | null = null,
+): HedgerowError {
+  if (fullWorkers !== null) {
+    const why = `an alarm or an earlier call of ${JSON.stringify(key)} must run first, and ${fullWorkers}`;
+    return notStartedError("unavailable", why, Math.ceil(restMs));
+  }
   const problem = `the due alarm of ${JSON.stringify(key)} must run first, or its queued call, and other alarms or queued calls take all slots`;
   const fix = "see in `hedgerow status` what runs, and end those handlers or make them faster";
   return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));

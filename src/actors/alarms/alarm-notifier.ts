@@ -1,4 +1,4 @@
-// Notices wait in queues, two for each owner. The strings such as "backlog" are the causes of lateness that
+// Notices wait in queues, two for each owner and alarm's name. The strings such as "backlog" are the causes of lateness that
 // late-causes.ts explains to operators.
 import { HedgerowError, messageOf } from "../../errors.ts";
 import { AlarmService, NoticeOutcome } from "../../gen/hedgerow/v1/alarms_pb.ts";
@@ -64,7 +64,7 @@ const CAUSE_OF: Readonly<Partial<Record<NoticeOutcome, LateCause>>> = {
  */
 const ACCEPTED: readonly LateCause[] = ["backlog", "waiting", "not-due", "deferred"];
 
-/** The due alarms of one owner. Each owner has one queue for first attempts and one for retries. */
+/** The due alarms of one owner and one name: either their first attempts, or their retries. */
 interface OwnerQueue {
   readonly name: string;
   readonly address: string;
@@ -119,7 +119,7 @@ export class AlarmNotifier {
 
   #enqueue(alarm: TrackedAlarm): void {
     const address = this.#ownerOf(alarm)?.address ?? NO_OWNER;
-    const name = alarm.isRetry ? `${address} retries` : address;
+    const name = `${address} ${alarm.isRetry} ${alarm.name}`;
     const queue = this.#queues.get(name) ?? { name, address, waiting: new Set(), open: 0 };
     this.#queues.set(name, queue);
     queue.waiting.add(alarm);
@@ -183,10 +183,18 @@ export class AlarmNotifier {
       const { ringAlarms, ringNamedAlarms } = AlarmService.method;
       const { results } = await (root === ALARM_ROWS
         ? callNode(options, owner.address, ringAlarms, request, call)
-        : callNode(options, owner.address, ringNamedAlarms, request, call));
+        : callNode(
+            options,
+            owner.address,
+            ringNamedAlarms,
+            { ...request, name: first.name },
+            call,
+          ));
       return batch.map((_, i) => {
         const { outcome = NoticeOutcome.ERROR, dueInMs = 0, error = "" } = results[i] ?? {};
-        return { cause: CAUSE_OF[outcome] ?? "error", dueInMs, ...(error !== "" && { error }) };
+        const isFull = outcome === NoticeOutcome.BUSY && error !== "";
+        const cause = isFull ? "full" : (CAUSE_OF[outcome] ?? "error");
+        return { cause, dueInMs, ...(error !== "" && { error }) };
       });
     } catch (error) {
       const cause = HedgerowError.is(error, "internal") ? "error" : "unreachable";

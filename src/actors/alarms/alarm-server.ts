@@ -9,6 +9,7 @@ import {
 import type { Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
+import { Counts } from "../../concurrency/counts.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { KeySteps, RingResult } from "../steps/key-steps.ts";
 
@@ -21,6 +22,8 @@ const MAX_NOTICES = 256;
  * retries each have this limit. `AlarmSlots` decides how many of their handlers run.
  */
 export const MAX_RINGING_ALARMS = MAX_CONCURRENT_ALARMS;
+/** Notices of each name that a server works on even beyond that limit, so the backlog of one name keeps out no other. */
+const MIN_RINGING_OF_NAME = 16;
 /**
  * The response to the leader waits for the attempts that the request has begun: at most `all` milliseconds, and at
  * most `rest` once half of them have ended. Without the wait the leader would send notices faster than handlers run.
@@ -42,9 +45,16 @@ const NO_HANDLER_MS = 3_000;
 interface PrefixRings {
   readonly firstKeys: Set<string>;
   readonly retryKeys: Set<string>;
+  /** The numbers of those keys, by the kind and the alarm's name. */
+  readonly byName: Counts;
   /** The last result, if it says that no handler takes the alarms. */
   noHandler: { readonly result: Result; readonly until: number } | null;
 }
+
+/** `name` is that of each key's earliest named alarm. */
+export type AlarmNotices = Pick<RingAlarmsRequest, "prefix" | "notices" | "areRetries"> & {
+  readonly name?: string;
+};
 
 interface BegunRing {
   /** Resolves when the alarm's handler is called, or will not be. */
@@ -55,7 +65,10 @@ interface BegunRing {
 interface AlarmServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly steps: Pick<KeySteps, "ring" | "isBlocked" | "processCount" | "alarmCapacityOf">;
+  readonly steps: Pick<
+    KeySteps,
+    "ring" | "isBlocked" | "explainWait" | "processCount" | "alarmCapacityOf"
+  >;
   /** Why no alarm of the prefix can run here, if that is known without a read. */
   readonly refusalOf?: (prefix: string) => string | null;
 }
@@ -74,7 +87,8 @@ export class AlarmServer {
     prefix,
     notices,
     areRetries,
-  }: Pick<RingAlarmsRequest, "prefix" | "notices" | "areRetries">): Promise<Result[]> {
+    name = "",
+  }: AlarmNotices): Promise<Result[]> {
     if (notices.length > MAX_NOTICES || notices.some(({ key }) => !key.startsWith(prefix))) {
       throw usageError(
         `ringAlarms: invalid notices: send at most ${MAX_NOTICES} keys of one prefix`,
@@ -87,10 +101,12 @@ export class AlarmServer {
     const rings = this.#byPrefix.get(prefix) ?? {
       firstKeys: new Set(),
       retryKeys: new Set(),
+      byName: new Counts(),
       noHandler: null,
     };
     this.#byPrefix.set(prefix, rings);
-    const { firstKeys, retryKeys } = rings;
+    const { firstKeys, retryKeys, byName } = rings;
+    const counted = `${areRetries} ${name}`;
     const keys = areRetries ? retryKeys : firstKeys;
     const ended = new Map<string, Result>();
     const begun: BegunRing[] = [];
@@ -98,12 +114,12 @@ export class AlarmServer {
     const limit = () => Math.max(MAX_RINGING_ALARMS, steps.alarmCapacityOf(prefix));
     for (const { key, timestamp } of notices) {
       if (firstKeys.has(key) || retryKeys.has(key)) continue;
-      if (keys.size >= limit()) {
+      if (keys.size >= limit() && byName.of(counted) >= MIN_RINGING_OF_NAME) {
         busy.add(key);
         continue;
       }
       const { promise: called, resolve: onCalled } = Promise.withResolvers<void>();
-      const ring = this.#ring(rings, keys, { key, timestamp, onCalled });
+      const ring = this.#ring(rings, keys, { key, timestamp, counted, onCalled });
       begun.push({ called, ended: ring.then((result) => ended.set(key, result)) });
     }
     // The leader's next notices must fit, since it holds a refused one back for half a second.
@@ -114,10 +130,16 @@ export class AlarmServer {
     const isIdle = firstKeys.size === 0 && retryKeys.size === 0;
     if (isIdle && !lacksHandler && this.#byPrefix.get(prefix) === rings)
       this.#byPrefix.delete(prefix);
+    // A refused notice waits for the same limit as those in progress.
+    const waitingKey =
+      busy.size > 0 ? keys.values().find((key) => steps.explainWait(key) !== null) : undefined;
     return notices.map(({ key }) => {
-      const isBusy = busy.has(key) || steps.isBlocked(key);
-      const outcome = isBusy ? NoticeOutcome.BUSY : NoticeOutcome.IN_PROGRESS;
-      return ended.get(key) ?? (lacksHandler ? noHandler.result : { outcome });
+      const error = steps.explainWait(busy.has(key) ? (waitingKey ?? key) : key);
+      const isBusy = busy.has(key) || steps.isBlocked(key) || error !== null;
+      const open = isBusy
+        ? resultOf({ kind: "busy", error })
+        : { outcome: NoticeOutcome.IN_PROGRESS };
+      return ended.get(key) ?? (lacksHandler ? noHandler.result : open);
     });
   }
 
@@ -125,10 +147,16 @@ export class AlarmServer {
   async #ring(
     rings: PrefixRings,
     keys: Set<string>,
-    { key, timestamp, onCalled }: { key: string; timestamp: number; onCalled: () => void },
+    {
+      key,
+      timestamp,
+      counted,
+      onCalled,
+    }: { key: string; timestamp: number; counted: string; onCalled: () => void },
   ): Promise<Result> {
     const { clock, steps } = this.options;
     keys.add(key);
+    rings.byName.add(counted, 1);
     try {
       const result = resultOf(await steps.ring(key, timestamp, { onCalled }));
       const lacksHandler = result.outcome === NoticeOutcome.NO_HANDLER;
@@ -143,6 +171,7 @@ export class AlarmServer {
       return { outcome: NoticeOutcome.ERROR, error: messageOf(error) };
     } finally {
       keys.delete(key);
+      rings.byName.add(counted, -1);
       onCalled();
     }
   }
@@ -180,7 +209,8 @@ function noWorkerText(prefix: string): string {
 
 function resultOf(ring: RingResult): Result {
   if (ring.kind === "not_due") return { outcome: NoticeOutcome.NOT_DUE, dueInMs: ring.dueInMs };
-  if (ring.kind === "busy") return { outcome: NoticeOutcome.BUSY };
+  if (ring.kind === "busy")
+    return { outcome: NoticeOutcome.BUSY, ...(ring.error !== null && { error: ring.error }) };
   if (ring.kind === "deferred") return { outcome: NoticeOutcome.DEFERRED };
   if (ring.kind === "no_handler") return { outcome: NoticeOutcome.NO_HANDLER, error: ring.error };
   return { outcome: NoticeOutcome.ENDED };

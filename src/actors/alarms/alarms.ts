@@ -5,11 +5,7 @@ import type {
   MessageShape,
 } from "@bufbuild/protobuf";
 import { errorFields, usageError } from "../../errors.ts";
-import {
-  AlarmService,
-  NoticeOutcome,
-  type RingAlarmsRequest,
-} from "../../gen/hedgerow/v1/alarms_pb.ts";
+import { AlarmService, NoticeOutcome } from "../../gen/hedgerow/v1/alarms_pb.ts";
 import type { Log } from "../../keys/log.ts";
 import { PAGE_SIZE } from "../../keys/read/page.ts";
 import { ALARM_ROOTS } from "../../keys/read/prefix-rules.ts";
@@ -26,7 +22,7 @@ import type { RestoreHold } from "../../store/restore-hold.ts";
 import type { ActorAdmin } from "../admin/actor-admin.ts";
 import type { KeySteps } from "../steps/key-steps.ts";
 import { AlarmAdmin } from "./alarm-admin.ts";
-import { AlarmServer } from "./alarm-server.ts";
+import { type AlarmNotices, AlarmServer } from "./alarm-server.ts";
 import { type LeaderAlarmCounts, LeaderAlarms } from "./leader-alarms.ts";
 
 const { ringAlarms, ringNamedAlarms, countAlarms, findRunningAlarms } = AlarmService.method;
@@ -56,7 +52,7 @@ export interface AlarmsOptions extends LeaderAccess {
   readonly owners: Pick<Owners, "ownerOf"> | null;
   readonly steps: Pick<
     KeySteps,
-    "ring" | "isBlocked" | "hasNamedAlarms" | "processCount" | "alarmCapacityOf"
+    "ring" | "isBlocked" | "explainWait" | "hasNamedAlarms" | "processCount" | "alarmCapacityOf"
   > | null;
   readonly actors: Pick<ActorAdmin, "retryAlarms">;
 }
@@ -90,10 +86,7 @@ export class Alarms {
     // which may hold for only one kind.
     const plain = steps && new AlarmServer({ clock, logger, steps });
     const named = steps && new AlarmServer({ clock, logger, steps, refusalOf });
-    const ring = async (
-      server: AlarmServer | null,
-      request: Pick<RingAlarmsRequest, "prefix" | "notices" | "areRetries">,
-    ) => ({
+    const ring = async (server: AlarmServer | null, request: AlarmNotices) => ({
       results:
         (await server?.serveRingAlarms(request)) ??
         request.notices.map(() => ({ outcome: NoticeOutcome.MOVED })),

@@ -12,6 +12,7 @@ export const LATE_CAUSES = {
   unreachable: "their owner does not respond: check that node and the network",
   error: "their owner cannot read or store them: see the error",
   busy: "their owner runs its maximum of alarm handlers: make them faster or add nodes, and raise a lowered limit only if your database has the connections",
+  full: "their workers are full: run more workers, or make their handlers faster",
   waiting:
     "their owner waits for the key's turn, its service or the database: look for a slow handler",
   stuck: "a handler of their key has not ended: end it at its signal, or restart its process",

@@ -43,6 +43,8 @@ export interface TrackedAlarm extends HeapEntry {
   readonly tally: AlarmTally;
   /** Whether the row records an attempt that has begun and has no result: it is still running, or has crashed. */
   readonly hasOpenAttempt: boolean;
+  /** The name of the alarm that is due first. */
+  readonly name: string;
   /** Whether the alarm that is due first has had an attempt. */
   readonly isRetry: boolean;
   /**
@@ -73,6 +75,7 @@ export function trackedAlarmOf(row: AlarmRow): TrackedAlarm {
     at,
     tally: tallyOf(row),
     hasOpenAttempt: alarms.some(([, { unended }]) => unended !== undefined),
+    name: alarms.find(([, alarm]) => alarm.at === at)?.[0] ?? "",
     isRetry: alarms.every(([, alarm]) => alarm.at !== at || alarm.attempts !== undefined),
     stage: "unscheduled",
     checkAt: at,

@@ -200,11 +200,12 @@ export class QueuedAttempts {
    * as when no handler got it. `run` then postpones the call.
    */
   async #attempt(attempt: Attempt): Promise<CallResult> {
-    const { deciding, runner, outages } = this.options;
+    const { deciding, runner, outages, names } = this.options;
     const { turn, prefix, row } = attempt;
     turn.setWork({ isQueued: true, id: row.call.id, data: row.call.message });
     using unused = new DisposableStack();
-    const slot = unused.use(await this.#takeSlot(attempt));
+    const slotName = names.ofQueuedCall(prefix, row.call.key, row.call.message);
+    const slot = unused.use(await this.#takeSlot(attempt, slotName));
     if (slot === null) return againIn(WAIT_MS.min);
     // `admit` may wait for the handlers of other keys, so timeout errors must name "handler" as the stage of the turn.
     turn.enterStage("handler");
@@ -230,7 +231,7 @@ export class QueuedAttempts {
 
     unused.move();
     turn.enterStage("handler");
-    const { end, wasRefused } = await this.#callHandler(attempt, slot);
+    const { end, wasRefused } = await this.#callHandler(attempt, slot, slotName);
     hasEnded = true;
     turn.enterStage("commit");
     const refusal = lastingRefusalOf(end);
@@ -256,19 +257,23 @@ export class QueuedAttempts {
    * time. A key prefix's queued calls have a share of their own, apart from its alarms, unless the user's limit
    * covers both.
    */
-  async #takeSlot({ turn, prefix, row, stored }: Attempt): Promise<Disposable | null> {
+  async #takeSlot(
+    { turn, prefix, row, stored }: Attempt,
+    name?: string,
+  ): Promise<Disposable | null> {
     const { slots } = this.options;
     const [share, isRetry] = [queuedShareOf(prefix), row.call.attempts > 0];
     const bytes = row.call.message.length + (stored.state.value?.length ?? 0);
-    const slot = slots.tryTake(share, isRetry, bytes);
+    const slot = slots.tryTake(share, isRetry, bytes, name);
     if (slot !== null) return slot;
     turn.enterStage("slot");
-    return await slots.wait(share, turn, isRetry, bytes);
+    return await slots.wait(share, turn, isRetry, bytes, name);
   }
 
   #callHandler(
     { turn, prefix, row, stored }: Attempt,
     slot: Disposable,
+    slotName: string | undefined,
   ): Promise<EndedAttempt<KeyChange | null>> {
     const { id, key, message, attempts, unended } = row.call;
     const number = attempts + unended + 1;
@@ -277,6 +282,7 @@ export class QueuedAttempts {
         turn,
         prefix,
         slot,
+        slotName,
         id,
         number,
         timeoutMs: CALL_TIMEOUT_MS,

@@ -18,6 +18,7 @@ import type { RestoreHold } from "../../store/restore-hold.ts";
 import { OwnedActors } from "../admin/owned-actors.ts";
 import { AlarmAttempts, type RingResult } from "../alarms/attempts/alarm-attempts.ts";
 import { AlarmSlots } from "../alarms/attempts/alarm-slots.ts";
+import { AttemptNames } from "../alarms/attempts/attempt-names.ts";
 import type { AlarmCue } from "../alarms/attempts/attempt-plan.ts";
 import { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
 import { DueAlarms } from "../alarms/attempts/due-alarms.ts";
@@ -119,8 +120,10 @@ export class KeySteps {
       versions,
       deciding,
       outages,
+      names: new AttemptNames(runner),
     };
     this.#slots = new AlarmSlots(clock, runner, () => log.statePrefixes.all());
+    owners.messages.explainWait = (key) => this.#slots.explainWait(key);
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });
     this.#messages = new MessageSteps({ ...shared, dueAlarms });
@@ -197,6 +200,11 @@ export class KeySteps {
     return this.#slots.isBlocked(key);
   }
 
+  /** Says, with the fix, that the key's alarm waits since the workers are full; null if it does not. */
+  explainWait(key: string): string | null {
+    return this.#slots.explainWait(key);
+  }
+
   /** Resolves when no commit of a step and no attempt of a queued call is in progress, or after 2 s. */
   async stepsEnded(): Promise<void> {
     await Promise.all([this.#keys.commitsEnded(), this.queuedAttempts?.runsEnded()]);
@@ -219,7 +227,8 @@ export class KeySteps {
     const { runtime, log, owners, shutdown } = this.options;
     const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
     if (prefix === null) return { kind: "no_alarm" };
-    if (!cue.force && owners.messages.memory.isBackedUp(prefix)) return { kind: "busy" };
+    if (!cue.force && owners.messages.memory.isBackedUp(prefix))
+      return { kind: "busy", error: null };
     let pauseMs = 0;
     const turn = await owners.messages.takeTurn(key, "onAlarm", TURN_TIMEOUT_MS);
     try {

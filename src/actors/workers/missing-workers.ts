@@ -95,7 +95,7 @@ function backlogError(prefix: string, restMs: number): HedgerowError {
   return unsentError(`${problem}: try again`, restMs);
 }
 
-function unsentError(message: string, restMs: number): HedgerowError {
+export function unsentError(message: string, restMs: number): HedgerowError {
   return new HedgerowError("unavailable", `sendToOwner: ${message}`, {
     retryDelayMs: Math.max(1, Math.ceil(restMs)),
   });

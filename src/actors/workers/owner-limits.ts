@@ -2,7 +2,7 @@ import type { Owners } from "../../owners/owners.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 
 /** Maximum attempts of one prefix at an owner, which keeps each in memory. Twelve workers take so many by default. */
-const MAX_PREFIX_ATTEMPTS = 12 * MAX_CONCURRENT_ALARMS;
+export const MAX_PREFIX_ATTEMPTS = 12 * MAX_CONCURRENT_ALARMS;
 /**
  * The handlers that the slots of all prefixes divide. The homes protect the workers, so this number only bounds the
  * owner's memory. If it followed the workers, a service's crash would take the others' slots while its attempts end.

@@ -3,6 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Rejection } from "../../errors.ts";
 import type { StepInputSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type {
+  MessageWait,
   RunStepRequest,
   RunStepResponse,
   StepAttempt,
@@ -16,11 +17,15 @@ export const NO_FENCE = "a worker has no fence: take a lock";
 
 type Fields<Message> = Omit<Message, "$typeName" | "$unknown">;
 
-export type AttemptTerms = Fields<StepAttempt>;
+export type SlotWait = Fields<MessageWait>;
 
-export interface StepCall extends Omit<Fields<RunStepRequest>, "step" | "asAttempt"> {
+export interface StepCall extends Omit<
+  Fields<RunStepRequest>,
+  "step" | "asAttempt" | "messageWait"
+> {
   readonly step: MessageInitShape<typeof StepInputSchema> & { readonly prefix: string };
-  readonly asAttempt?: AttemptTerms | undefined;
+  readonly asAttempt?: Fields<StepAttempt> | undefined;
+  readonly messageWait?: SlotWait | undefined;
 }
 
 export interface StepResult extends Partial<Omit<Fields<RunStepResponse>, "rejection">> {

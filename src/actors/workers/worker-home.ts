@@ -115,7 +115,7 @@ export class WorkerHome {
     worker.onEnded();
   }
 
-  /** Gives free slots to waiting attempts. */
+  /** Gives free slots to waiting steps. */
   admitWaiters(): void {
     for (const pool of this.#pools.values()) pool.admitWaiters();
   }

@@ -11,9 +11,10 @@ import { currentCallersField, currentDepth } from "../../owners/callers.ts";
 import { newerStateError, versionOfState } from "../../portable/actors/state-version.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { type HomeShare, MAX_HOME_WAIT_MS } from "./full-homes.ts";
+import { describeFullWorkers } from "./full-workers.ts";
 import type { HomeCalls } from "./home-calls.ts";
-import { noWorkerError } from "./missing-workers.ts";
-import { MAX_OWNER_STEPS, type OwnerLimits } from "./owner-limits.ts";
+import { noWorkerError, unsentError } from "./missing-workers.ts";
+import { MAX_OWNER_STEPS, MAX_PREFIX_ATTEMPTS, type OwnerLimits } from "./owner-limits.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
 import type { SlowStart } from "./slow-start.ts";
 import { NO_FENCE, type StepCall } from "./step-call.ts";
@@ -21,12 +22,14 @@ import type { StepLeaseServer } from "./step-leases.ts";
 import { stepOutcomeOf } from "./step-outcome.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
 import type { WorkerGroup } from "./worker-group.ts";
-import { DECIDING_WAIT_MS } from "./worker-pool.ts";
+import { DECIDING_WAIT_MS, SLOT_WAIT_MS } from "./worker-pool.ts";
 
 /** Milliseconds for which an attempt waits for a worker. It then stays due, and does not count. */
 const ATTEMPT_WAIT_MS = 5_000;
-/** Milliseconds for which an attempt waits at one home for a slot. The owner then tries the other homes again. */
-const SLOT_WAIT_MS = 1_000;
+/** Milliseconds after the end of its wait at a home for which a step without a response still counts as waiting. */
+const BUSY_RESPONSE_MS = 250;
+/** Milliseconds for which an attempt that has found no slot still counts as waiting. Its owner tries again after a second. */
+const REFUSED_MS = 1_250;
 /** Milliseconds until a step is offered again to the workers that have skipped it. */
 const SKIPPED_PAUSE_MS = 25;
 const NO_MESSAGE = new Uint8Array();
@@ -50,14 +53,22 @@ interface PendingStep {
   readonly beganAt: number;
   /** The workers and groups that have not taken the step since the last pause; null before the first. */
   tried: Set<WorkerGroup | number> | null;
-  /** The first choice among the workers that had no free slot. */
-  busy: ChosenWorker | null;
+  /** Where the step waits if all workers are full, and for how long no such step has begun there. */
+  busy: { readonly worker: ChosenWorker; readonly stalledMs: number } | null;
+  /** The limit that the last full worker has reached; null if none was full. */
+  reachedLimit: string | null;
+  /** When a home must have delivered the step, unless it has refused it. */
+  waitsUntil: number;
+  /** Whether it is an attempt that has found no slot in time. */
+  isRefused?: boolean;
 }
 
 /** The `StepRunner` of a node with `--workers`. It chooses a worker for each step of this node's keys. */
 export class WorkerSteps implements StepRunner {
   readonly isolatesAttempts = true;
   readonly maxConcurrentSteps = MAX_OWNER_STEPS;
+  /** The steps that have met a full worker, by key. */
+  readonly #delayed = new Map<string, PendingStep>();
 
   constructor(private readonly options: WorkerStepsOptions) {}
 
@@ -95,9 +106,31 @@ export class WorkerSteps implements StepRunner {
     return this.options.limits.partOf(this.options.directory.workersOf(prefix).maxThreads);
   }
 
+  explainLimit(prefix: string, reachedLimit: string): string | null {
+    const { limits, directory, slowStart } = this.options;
+    const { maxAttempts, groups } = directory.workersOf(prefix);
+    const part = limits.partOf(maxAttempts) ?? Infinity;
+    const isOwnLimit = part >= MAX_PREFIX_ATTEMPTS || slowStart.limitOf(prefix) < part;
+    return isOwnLimit ? null : describeFullWorkers(prefix, groups, true, reachedLimit);
+  }
+
+  explainWait(key: string): string | null {
+    const step = this.#delayed.get(key);
+    const isWaiting = step !== undefined && this.options.runtime.clock.now() < step.waitsUntil;
+    return isWaiting ? this.#describeFullWorkers(step) : null;
+  }
+
   async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
     const beganAt = this.options.runtime.clock.now();
-    const step: PendingStep = { request, context, beganAt, tried: null, busy: null };
+    const step: PendingStep = {
+      request,
+      context,
+      beganAt,
+      tried: null,
+      busy: null,
+      reachedLimit: null,
+      waitsUntil: beganAt,
+    };
     try {
       for (;;) {
         const outcome = await this.#offer(step);
@@ -105,19 +138,30 @@ export class WorkerSteps implements StepRunner {
       }
     } catch (error) {
       throw new RelayError(HedgerowError.from(error));
+    } finally {
+      if (step.reachedLimit !== null) this.#forget(step);
     }
+  }
+
+  #forget(step: PendingStep): void {
+    const { clock } = this.options.runtime;
+    const { key } = step.context;
+    const forget = () => void (this.#delayed.get(key) === step && this.#delayed.delete(key));
+    if (!step.isRefused) return forget();
+    step.waitsUntil = clock.now() + REFUSED_MS;
+    clock.schedule(REFUSED_MS, forget);
   }
 
   /** Offers the step to the next worker, or waits for one. Returns null if no handler was called. */
   async #offer(step: PendingStep): Promise<StepOutcome | null> {
-    const { directory, homes } = this.options;
+    const { runtime, directory, homes } = this.options;
     const { request, context } = step;
     const { key, signal } = context;
     signal.throwIfAborted();
     const waitMs = step.tried === null ? Infinity : this.#remainingWaitMs(step);
     const groups = directory.workersOf(request.prefix).fitting(request);
     const untried = chooseWorker(key, groups, step.tried);
-    const worker = untried ?? step.busy;
+    const worker = untried ?? step.busy?.worker ?? null;
     if (worker === null) return await this.#awaitWorkers(step);
     const { handlers, home } = worker.group;
     // The step was loaded before this worker came, and so without the key's named alarms.
@@ -128,17 +172,25 @@ export class WorkerSteps implements StepRunner {
     if (homes.full.has(share)) await this.#awaitHome(step, share);
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
     const call = this.#callOf(step, worker.id, slotWaitMs);
+    step.waitsUntil = runtime.clock.now() + slotWaitMs + BUSY_RESPONSE_MS;
     const result = await homes.run(home, call, signal, request);
     const isBusy = result?.end === RunStepEnd.BUSY;
     if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
       return stepOutcomeOf(result, request, context, handlers);
+    if (isBusy) {
+      step.reachedLimit = result.reachedLimit ?? "";
+      this.#delayed.set(key, step);
+    }
     step.tried ??= new Set();
     if (untried === null) {
       step.tried.clear();
       step.busy = null;
     } else {
       step.tried.add(result === null || isBusy ? worker.group : worker.id);
-      if (isBusy) step.busy ??= worker;
+      // The step waits at its first choice, unless the handlers there seem to hang while those at another home end.
+      const { stalledMs = 0 } = result ?? {};
+      if (isBusy && stalledMs + SLOT_WAIT_MS < (step.busy?.stalledMs ?? Infinity))
+        step.busy = { worker, stalledMs };
     }
     return null;
   }
@@ -173,7 +225,9 @@ export class WorkerSteps implements StepRunner {
         waitedMs,
         isDeciding: attempt.isDeciding,
         waitingAlarms: attempt.waitingAlarmDepth(),
+        name: attempt.name,
       },
+      messageWait: attempt === undefined ? { waitMs, waitedMs } : undefined,
     };
   }
 
@@ -210,16 +264,27 @@ export class WorkerSteps implements StepRunner {
   }
 
   /** Milliseconds for which the step may still wait for a worker. Throws when they are over. */
-  #remainingWaitMs({ request: { prefix, attempt }, context, beganAt }: PendingStep): number {
+  #remainingWaitMs(step: PendingStep): number {
+    const {
+      request: { prefix, attempt },
+      context,
+      beganAt,
+    } = step;
     const { runtime, directory } = this.options;
     const waitedMs = runtime.clock.now() - beganAt;
     const maxMs = attempt === undefined ? MAX_WAIT_SHARE * context.timeoutMs : ATTEMPT_WAIT_MS;
     if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
-    const name = JSON.stringify(prefix);
-    if (attempt !== undefined && directory.workersOf(prefix).count > 0) {
-      const problem = `no worker of ${name} has had a free slot`;
-      throw new HedgerowError("overloaded", `${problem}: run more workers, or end their handlers`);
-    }
-    throw noWorkerError(prefix, context.timeoutMs - waitedMs);
+    const restMs = context.timeoutMs - waitedMs;
+    const isFull = attempt !== undefined || step.reachedLimit !== null;
+    if (!isFull || directory.workersOf(prefix).count === 0) throw noWorkerError(prefix, restMs);
+    const problem = this.#describeFullWorkers(step);
+    if (attempt === undefined) throw unsentError(`not started, ${problem}`, restMs);
+    step.isRefused = true;
+    throw new HedgerowError("overloaded", problem);
+  }
+
+  #describeFullWorkers({ request: { prefix, attempt }, reachedLimit }: PendingStep): string {
+    const { groups } = this.options.directory.workersOf(prefix);
+    return describeFullWorkers(prefix, groups, attempt !== undefined, reachedLimit ?? "");
   }
 }

@@ -143,10 +143,10 @@ export function keepSlots(): Disposable {
   const { take } = WorkerSlots.prototype;
   return spyOn(WorkerSlots.prototype, "take").mockImplementation(function (
     this: WorkerSlots,
-    step,
+    request,
   ) {
-    const free = take.call(this, step);
-    return step.isAlarm === true ? () => {} : free;
+    const free = take.call(this, request);
+    return request.step.isAlarm === true ? () => {} : free;
   });
 }
 

@@ -117,7 +117,8 @@ function countSteps({ workers }: Core, pending: Pending): void {
 function takenSlotsOf({ slots, attachment: { stateHandlers } }: Worker): number {
   const taken = stateHandlers.prefixes.map((prefix) => {
     const frees: (() => void)[] = [];
-    while (slots.hasFree({ prefix })) frees.push(slots.take({ prefix }));
+    const alarm = { step: { prefix, isAlarm: true }, asAttempt: {} };
+    while (slots.hasFree(alarm)) frees.push(slots.take(alarm));
     for (const free of frees) free();
     return (stateHandlers.maxConcurrentAlarms(prefix) ?? MAX_CONCURRENT_ALARMS) - frees.length;
   });

@@ -18,6 +18,7 @@ import {
   UNHANDLED_RETRIES,
 } from "./alarm-retries.ts";
 import type { AlarmSlots } from "./alarm-slots.ts";
+import type { AttemptNames } from "./attempt-names.ts";
 import {
   type AlarmCue,
   type DueAlarm,
@@ -45,12 +46,13 @@ export type RingResult =
    */
   | { readonly kind: "deferred" }
   /** No slot has become free, or the user's program is overloaded. The alarm stays due, and no attempt has counted. */
-  | { readonly kind: "busy" }
+  | { readonly kind: "busy"; readonly error: string | null }
   | NoAttempt;
 
 export interface AlarmAttemptsOptions extends AttemptRunnerOptions {
   readonly keys: StoredKeys;
   readonly slots: AlarmSlots;
+  readonly names: AttemptNames;
   readonly deciding: DecidingAttempts;
   readonly metrics: StepMetrics;
   readonly restoreHold: RestoreHold;
@@ -174,16 +176,20 @@ export class AlarmAttempts {
     stored: StoredKey,
     planned: PlannedAttempt,
   ): Promise<BegunAttempt | RingResult | null> {
-    const { slots, deciding } = this.options;
+    const { slots, names, deciding } = this.options;
     const { prefix, isDeciding } = planned;
     using unused = new DisposableStack();
     const isRetry = planned.number > 1;
     const bytes = stored.state.value?.length ?? 0;
-    const slot = unused.use(
-      slots.tryTake(prefix, isRetry, bytes) ??
-        (await this.#awaitSlot(turn, prefix, isRetry, bytes)),
-    );
-    if (slot === null) return { kind: "busy" };
+    const slotName = names.ofAlarm(prefix, turn.owned.key, planned.name);
+    let slot = slots.tryTake(prefix, isRetry, bytes, slotName);
+    if (slot === null) {
+      turn.enterStage("slot");
+      slot = await slots.wait(prefix, turn, isRetry, bytes, slotName);
+    }
+    if (slot === null)
+      return { kind: "busy", error: slots.explainLimit(prefix, isRetry, slotName) };
+    unused.use(slot);
 
     using held = new DisposableStack();
     // The next line may wait for the handlers of other keys, so timeout errors must name "handler" as the stage of
@@ -197,19 +203,17 @@ export class AlarmAttempts {
     if (begun === null) return null;
 
     unused.move();
-    const attempt = { ...planned, turn, slot, stored: begun, current: begun, held: held.move() };
+    const attempt = {
+      ...planned,
+      turn,
+      slot,
+      slotName,
+      stored: begun,
+      current: begun,
+      held: held.move(),
+    };
     if (isAlone) deciding.shareAfterWindows(() => this.#endIsolation(attempt));
     return attempt;
-  }
-
-  #awaitSlot(
-    turn: OwnTurn,
-    prefix: string,
-    isRetry: boolean,
-    bytes: number,
-  ): Promise<Disposable | null> {
-    turn.enterStage("slot");
-    return this.options.slots.wait(prefix, turn, isRetry, bytes);
   }
 
   /**
@@ -379,9 +383,10 @@ export class AlarmAttempts {
   async #takeBack(attempt: StoredAttempt, error: HedgerowError): Promise<Recorded> {
     const hasMoved = error.code === "moved";
     if (hasMoved) this.options.metrics.alarms.discarded++;
+    const why = this.options.slots.explainWait(attempt.turn.owned.key);
     const restored = await this.#storeAlarm(attempt, attempt.stored, attempt.before);
     if (hasMoved) throw error;
-    if (error.code === "overloaded") return [{ kind: "busy" }, restored];
+    if (error.code === "overloaded") return [{ kind: "busy", error: why }, restored];
     return [{ kind: "no_handler", error: error.message }, restored];
   }
 

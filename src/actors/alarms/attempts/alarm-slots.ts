@@ -1,5 +1,6 @@
 // Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
 import type { StepRunner } from "../../../api/step-runner.ts";
+import { Counts } from "../../../concurrency/counts.ts";
 import { isWithinShare } from "../../../concurrency/service-shares.ts";
 import { SERVICE_BOUNDS } from "../../../messaging/service-bounds.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
@@ -7,6 +8,7 @@ import { MAX_CONCURRENT_ALARMS } from "../../../portable/actors/checked-key-stat
 import { onAbort } from "../../../runtime/abort.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
 import { keyMovedError } from "../../../owners/step-errors.ts";
+import { nameShareOf } from "./attempt-names.ts";
 
 /** Share of the service's concurrent handlers that the alarms of all prefixes may take. Messages keep the rest. */
 const ALARM_SHARE = 7 / 8;
@@ -17,7 +19,7 @@ const FIRST_SLOT_SHARE = 15 / 16;
  * 224 slots, a single prefix gets 192.
  */
 const HELD_PER_FREE = 6;
-/** Share of a prefix's slots that retries may take. First attempts keep the rest, however many alarms fail slowly. */
+/** Share of the slots of a prefix, and of a name, that retries may take. First attempts keep the rest, however many alarms fail slowly. */
 const RETRY_SHARE = 3 / 4;
 /**
  * Milliseconds after which `isBlocked` reports a waiting attempt. The attempt also tries again at this interval, for an
@@ -43,12 +45,18 @@ export function queuedShareOf(prefix: string): string {
   return QUEUED + prefix;
 }
 
+function prefixOf(share: string): string {
+  return share.startsWith(QUEUED) ? share.slice(QUEUED.length) : share;
+}
+
 export type SlotTurn = Pick<OwnTurn, "owned" | "waitingMessages" | "waitingAlarmDepth">;
 
 interface Waiter {
   readonly prefix: string;
   readonly isRetry: boolean;
   readonly bytes: number;
+  /** See `AttemptNames`. */
+  readonly name: string | undefined;
   readonly turn: SlotTurn;
   readonly since: number;
   readonly end: (slot: Disposable | null) => void;
@@ -56,10 +64,11 @@ interface Waiter {
 
 /** Limits the alarm handlers that run on this node: by the limit of each prefix, and for all prefixes together. */
 export class AlarmSlots {
-  readonly #heldByPrefix = new Map<string, number>();
-  /** The part of `#heldByPrefix` that retries hold. */
-  readonly #retriesByPrefix = new Map<string, number>();
-  readonly #bytesByPrefix = new Map<string, number>();
+  /** By the prefix, and by `nameIn` it. */
+  readonly #slots = new Counts();
+  /** The part of `#slots` that retries hold. */
+  readonly #retries = new Counts();
+  readonly #bytesByPrefix = new Counts();
   #held = 0;
   #bytes = 0;
   /** The spare slots that `#tryTakeSpare` has handed out, each named "DEPTH PREFIX". */
@@ -79,26 +88,49 @@ export class AlarmSlots {
   ) {}
 
   /** A slot, until it is disposed; null if none is free. `bytes` is the size of the attempt's state and message. */
-  tryTake(prefix: string, isRetry = false, bytes = 0): Disposable | null {
-    if (!this.hasFreeSlot(prefix, isRetry)) return null;
-    this.#count(prefix, isRetry, bytes, 1);
+  tryTake(prefix: string, isRetry = false, bytes = 0, name?: string): Disposable | null {
+    if (!this.hasFreeSlot(prefix, isRetry, name)) return null;
+    const count = (change: 1 | -1) => {
+      for (const each of name === undefined ? [prefix] : [prefix, nameIn(prefix, name)]) {
+        this.#slots.add(each, change);
+        if (isRetry) this.#retries.add(each, change);
+      }
+      this.#bytesByPrefix.add(prefix, change * bytes);
+      this.#held += change;
+      this.#bytes += change * bytes;
+    };
+    count(1);
     return disposableOf(() => {
-      this.#count(prefix, isRetry, bytes, -1);
+      count(-1);
       this.#admitWaiters();
     });
   }
 
-  hasFreeSlot(prefix: string, isRetry = false): boolean {
-    const held = this.#heldByPrefix.get(prefix) ?? 0;
+  hasFreeSlot(prefix: string, isRetry = false, name?: string): boolean {
+    return this.#reachedLimit(prefix, isRetry, name) === null;
+  }
+
+  /** "node": the limits of all prefixes together. */
+  #reachedLimit(
+    prefix: string,
+    isRetry: boolean,
+    name?: string,
+  ): "node" | "prefix" | "name" | null {
+    const held = this.#slots.of(prefix);
     const free = this.#sharedLimit(held === 0) - this.#held;
-    const limit = this.#limitOf(prefix);
-    if (held >= Math.min(limit, HELD_PER_FREE * free)) return false;
-    if (!isWithinShare(this.#bytesByPrefix.get(prefix) ?? 0, this.#bytes, MAX_BYTES)) return false;
-    if (!isRetry) return true;
+    if (held >= HELD_PER_FREE * free) return "node";
+    if (!isWithinShare(this.#bytesByPrefix.of(prefix), this.#bytes, MAX_BYTES)) return "node";
+    const isReached = (each: string, limit: number) =>
+      this.#slots.of(each) >= limit ||
+      (isRetry && this.#retries.of(each) >= Math.max(1, Math.floor(RETRY_SHARE * limit)));
     // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
-    const capacity = Math.min(limit, partOf(held + free));
-    const retries = this.#retriesByPrefix.get(prefix) ?? 0;
-    return retries < Math.max(1, Math.floor(RETRY_SHARE * capacity));
+    const capacity = Math.min(this.#limitOf(prefix), partOf(held + free));
+    if (isReached(prefix, capacity)) return "prefix";
+    if (name === undefined) return null;
+    const own = nameIn(prefix, name);
+    const threads = this.runner.maxThreads?.(prefixOf(prefix)) ?? Infinity;
+    const available = Math.min(capacity, threads) - held + this.#slots.of(own);
+    return isReached(own, nameShareOf(available)) ? "name" : null;
   }
 
   /** Maximum slots of a prefix's alarms, or of its queued calls, while nothing else holds one. */
@@ -109,15 +141,15 @@ export class AlarmSlots {
 
   /** Maximum keys in progress for a prefix's alarms, or for its queued calls. It grows with the slots that they hold. */
   windowOf(share: string): number {
-    return (this.#heldByPrefix.get(share) ?? 0) + MAX_WITHOUT_SLOT;
+    return this.#slots.of(share) + MAX_WITHOUT_SLOT;
   }
 
   /** A limit that the user has set covers the prefix's alarms and queued calls together, so each gets what the other leaves. */
   #limitOf(share: string): number {
-    const prefix = share.startsWith(QUEUED) ? share.slice(QUEUED.length) : share;
+    const prefix = prefixOf(share);
     const limit = this.runner.maxConcurrentAlarms?.(prefix);
     if (limit === undefined) return MAX_CONCURRENT_ALARMS;
-    return limit - (this.#heldByPrefix.get(share === prefix ? queuedShareOf(prefix) : prefix) ?? 0);
+    return limit - this.#slots.of(share === prefix ? queuedShareOf(prefix) : prefix);
   }
 
   /** The limit of all prefixes together. It is higher for a prefix's first slot, so a hung prefix cannot stop another. */
@@ -135,6 +167,7 @@ export class AlarmSlots {
     turn: SlotTurn,
     isRetry: boolean,
     bytes = 0,
+    name?: string,
   ): Promise<Disposable | null> {
     const { key, signal } = turn.owned;
     if (signal.aborted) throw keyMovedError(key);
@@ -145,10 +178,10 @@ export class AlarmSlots {
       unfollow();
       resolve(slot);
     };
-    const waiter = { prefix, isRetry, bytes, turn, since: this.clock.now(), end };
+    const waiter = { prefix, isRetry, bytes, name, turn, since: this.clock.now(), end };
     const retry = () => {
       // Check for a free slot again, since the service may have restarted with a higher limit.
-      const slot = this.tryTake(prefix, isRetry, bytes) ?? this.#tryTakeSpare(waiter);
+      const slot = this.tryTake(prefix, isRetry, bytes, name) ?? this.#tryTakeSpare(waiter);
       if (slot !== null || this.clock.now() - waiter.since >= MAX_WAIT_MS) end(slot);
       else timer = this.clock.schedule(BLOCKED_MS, retry);
     };
@@ -163,6 +196,27 @@ export class AlarmSlots {
   /** Whether the key's alarm has waited for a slot for at least a second. */
   isBlocked(key: string): boolean {
     return this.clock.now() - (this.#waiters.get(key)?.since ?? Infinity) >= BLOCKED_MS;
+  }
+
+  /** Says, with the fix, that the key's attempt waits since the workers are full; null if it does not. */
+  explainWait(key: string): string | null {
+    const waiter = this.#waiters.get(key);
+    if (waiter === undefined) return this.runner.explainWait?.(key) ?? null;
+    return this.explainLimit(waiter.prefix, waiter.isRetry, waiter.name);
+  }
+
+  /** Like `explainWait`, for any such attempt. */
+  explainLimit(share: string, isRetry: boolean, name?: string): string | null {
+    const reached = this.#reachedLimit(share, isRetry, name);
+    if (reached === null || reached === "node") return null;
+    const prefix = prefixOf(share);
+    const limit = this.runner.maxConcurrentAlarms?.(prefix);
+    const all = this.#slots.of(prefix) + this.#slots.of(queuedShareOf(prefix));
+    const text =
+      reached === "name"
+        ? `one owner runs ${this.#slots.of(nameIn(share, name))} handlers of ${name}, and keeps the rest of its ${limit} for others`
+        : `one owner runs ${all} alarms and queued calls, with a limit of ${limit}`;
+    return this.runner.explainLimit?.(prefix, text) ?? null;
   }
 
   /**
@@ -188,7 +242,9 @@ export class AlarmSlots {
   #admitWaiters(): void {
     while (this.#waiters.size > 0) {
       const ready = () =>
-        this.#waiters.values().filter(({ prefix, isRetry }) => this.hasFreeSlot(prefix, isRetry));
+        this.#waiters
+          .values()
+          .filter(({ prefix, isRetry, name }) => this.hasFreeSlot(prefix, isRetry, name));
       const oldest = ready().next().value;
       if (oldest === undefined) return;
       const urgent =
@@ -197,16 +253,8 @@ export class AlarmSlots {
           (oldest.isRetry && ready().find(({ isRetry }) => !isRetry)));
       const next = urgent || oldest;
       this.#prefersUrgent = !urgent;
-      next.end(this.tryTake(next.prefix, next.isRetry, next.bytes));
+      next.end(this.tryTake(next.prefix, next.isRetry, next.bytes, next.name));
     }
-  }
-
-  #count(prefix: string, isRetry: boolean, bytes: number, change: 1 | -1): void {
-    addTo(this.#heldByPrefix, prefix, change);
-    if (isRetry) addTo(this.#retriesByPrefix, prefix, change);
-    addTo(this.#bytesByPrefix, prefix, change * bytes);
-    this.#held += change;
-    this.#bytes += change * bytes;
   }
 }
 
@@ -215,10 +263,8 @@ function partOf(slots: number): number {
   return Math.ceil((slots * HELD_PER_FREE) / (HELD_PER_FREE + 1));
 }
 
-function addTo(counts: Map<string, number>, prefix: string, change: number): void {
-  const count = (counts.get(prefix) ?? 0) + change;
-  if (count === 0) counts.delete(prefix);
-  else counts.set(prefix, count);
+function nameIn(prefix: string, name: string | undefined): string {
+  return `__${name} ${prefix}`;
 }
 
 function disposableOf(release: () => void): Disposable {

@@ -46,6 +46,8 @@ export interface AdmittedAttempt {
   readonly timeoutMs: number;
   /** Whether one more crash would stop the alarm or the call. */
   readonly isDeciding: boolean;
+  /** The name under which the attempt has its slot: see `AttemptNames`. */
+  readonly slotName: string | undefined;
   /**
    * The attempt's permit of the limit on concurrent handlers. Disposed when the handler ends, even after its timeout.
    */
@@ -91,7 +93,7 @@ export class AttemptRunner {
    * has failed.
    */
   async run<Change>(
-    { turn, prefix, id, number, timeoutMs, isDeciding, slot }: AdmittedAttempt,
+    { turn, prefix, id, number, timeoutMs, isDeciding, slot, slotName }: AdmittedAttempt,
     requestOf: (now: number) => StepRequest,
     changeOf: (outcome: StepOutcome, now: number) => Change,
   ): Promise<EndedAttempt<Change>> {
@@ -114,6 +116,7 @@ export class AttemptRunner {
     });
     const attempt = {
       isDeciding,
+      name: slotName,
       waitingAlarmDepth: turn.waitingAlarmDepth,
       restartTimeout: (afterMs: number) => operation.restart(afterMs),
     };

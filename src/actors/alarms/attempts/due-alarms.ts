@@ -101,7 +101,7 @@ export class DueAlarms {
     try {
       const cue = { prefix, name, knownTimestamp: 0, force: false };
       const result = await attempts.ring(turn, cue, () => (isTakenBack = true));
-      if (result.kind === "busy") cause = NOT_CALLED;
+      if (result.kind === "busy") cause = result.error ?? NOT_CALLED;
       else if (result.kind === "deferred") cause = "it must run alone after two crashes";
       else if (result.kind === "no_handler" && (isTakenBack || runner.awaitsProcess?.(prefix)))
         cause = result.error;

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/workers.proto.
  */
 export const file_hedgerow_v1_workers: GenFile = /*@__PURE__*/
-  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIrkBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCBIsCgtzdGVwX2xlYXNlcxgEIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBMZWFzZXMiWgoKU3RlcExlYXNlcxIQCghsZWFzZV9tcxgBIAEoARISCgpydW5fcHJlZml4GAIgASgJEhQKDGF3YWl0ZWRfcnVucxgDIAMoARIQCghuZXh0X3J1bhgEIAEoASJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByK5AgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQiXgoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0ivwEKD1J1blN0ZXBSZXNwb25zZRIkCgNlbmQYASABKA4yFy5oZWRnZXJvdy52MS5SdW5TdGVwRW5kEg0KBXJlcGx5GAIgASgMEicKBmNoYW5nZRgDIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBDaGFuZ2USKQoJcmVqZWN0aW9uGAQgASgLMhYuaGVkZ2Vyb3cudjEuUmVqZWN0aW9uEg8KB2ZhaWx1cmUYBSABKAkSEgoKbWF5X3J1bl9tcxgGIAEoASI3ChFDYW5jZWxTdGVwUmVxdWVzdBILCgNydW4YASABKAkSFQoNYXdhaXRzX3NpZ25hbBgCIAEoCCImChJDYW5jZWxTdGVwUmVzcG9uc2USEAoIaXNfa25vd24YASABKAgiLQoLV29ya2VyU2NvcGUSDAoEbmFtZRgBIAEoCRIQCghwcmVmaXhlcxgCIAMoCSLcAQoYRm9yd2FyZFdvcmtlckNhbGxSZXF1ZXN0EjQKB3JlbmV3YWwYASABKAsyIy5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EjUKB3Jlc3VsdHMYAiABKAsyJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBIqCgZkZXRhY2gYAyABKAsyGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0EicKBXNjb3BlGAQgASgLMhguaGVkZ2Vyb3cudjEuV29ya2VyU2NvcGUiUgoZRm9yd2FyZFdvcmtlckNhbGxSZXNwb25zZRI1CgdyZW5ld2FsGAEgASgLMiQuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVzcG9uc2UigAEKE0ZvcndhcmRXb3JrZXJTdHJlYW0SMgoFd2F0Y2gYASABKAsyIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EicKBXNjb3BlGAIgASgLMhguaGVkZ2Vyb3cudjEuV29ya2VyU2NvcGUSDAoEbm9kZRgDIAEoCSqAAgoKUnVuU3RlcEVuZBIcChhSVU5fU1RFUF9FTkRfVU5TUEVDSUZJRUQQABIZChVSVU5fU1RFUF9FTkRfUkVKRUNURUQQARIXChNSVU5fU1RFUF9FTkRfRkFJTEVEEAISGAoUUlVOX1NURVBfRU5EX1NLSVBQRUQQAxIVChFSVU5fU1RFUF9FTkRfQlVTWRAEEhwKGFJVTl9TVEVQX0VORF9JTlRFUlJVUFRFRBAFEhcKE1JVTl9TVEVQX0VORF9MQVBTRUQQBhIYChRSVU5fU1RFUF9FTkRfQ1JBU0hFRBAHEh4KGlJVTl9TVEVQX0VORF9DUkFTSEVEX0FMT05FEAgy2gIKDVdvcmtlclNlcnZpY2USUAoLU3luY1dvcmtlcnMSHy5oZWRnZXJvdy52MS5TeW5jV29ya2Vyc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5TeW5jV29ya2Vyc1Jlc3BvbnNlEkQKB1J1blN0ZXASGy5oZWRnZXJvdy52MS5SdW5TdGVwUmVxdWVzdBocLmhlZGdlcm93LnYxLlJ1blN0ZXBSZXNwb25zZRJNCgpDYW5jZWxTdGVwEh4uaGVkZ2Vyb3cudjEuQ2FuY2VsU3RlcFJlcXVlc3QaHy5oZWRnZXJvdy52MS5DYW5jZWxTdGVwUmVzcG9uc2USYgoRRm9yd2FyZFdvcmtlckNhbGwSJS5oZWRnZXJvdy52MS5Gb3J3YXJkV29ya2VyQ2FsbFJlcXVlc3QaJi5oZWRnZXJvdy52MS5Gb3J3YXJkV29ya2VyQ2FsbFJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChloZWRnZXJvdy92MS93b3JrZXJzLnByb3RvEgtoZWRnZXJvdy52MSI6ChFXb3JrZXJMaXN0VmVyc2lvbhITCgtpbmNhcm5hdGlvbhgBIAEoARIQCghyZXZpc2lvbhgCIAEoDSJ+ChJTeW5jV29ya2Vyc1JlcXVlc3QSDAoEbm9kZRgBIAEoCRIrCgNvd24YAiABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhItCgVrbm93bhgDIAEoCzIeLmhlZGdlcm93LnYxLldvcmtlckxpc3RWZXJzaW9uIrkBChNTeW5jV29ya2Vyc1Jlc3BvbnNlEi8KB3ZlcnNpb24YASABKAsyHi5oZWRnZXJvdy52MS5Xb3JrZXJMaXN0VmVyc2lvbhIqCgZncm91cHMYAiADKAsyGi5oZWRnZXJvdy52MS5MaXN0ZWRXb3JrZXJzEhcKD2hhc19sb3N0X2NhbGxlchgDIAEoCBIsCgtzdGVwX2xlYXNlcxgEIAEoCzIXLmhlZGdlcm93LnYxLlN0ZXBMZWFzZXMiWgoKU3RlcExlYXNlcxIQCghsZWFzZV9tcxgBIAEoARISCgpydW5fcHJlZml4GAIgASgJEhQKDGF3YWl0ZWRfcnVucxgDIAMoARIQCghuZXh0X3J1bhgEIAEoASJJCg1MaXN0ZWRXb3JrZXJzEisKCGhhbmRsZXJzGAEgAygLMhkuaGVkZ2Vyb3cudjEuU3RhdGVIYW5kbGVyEgsKA2lkcxgCIAMoByLpAgoOUnVuU3RlcFJlcXVlc3QSDQoFb3duZXIYASABKAkSCwoDcnVuGAIgASgJEg4KBndvcmtlchgDIAEoDRILCgNrZXkYBCABKAkSDAoEZGF0YRgFIAEoDBIKCgJpZBgGIAEoCRIPCgdhdHRlbXB0GAcgASgNEgwKBGZyb20YCCABKAkSDwoHY2FsbGVycxgJIAEoCRITCgt0cmFjZXBhcmVudBgKIAEoCRISCgp0cmFjZXN0YXRlGAsgASgJEhMKC293bmVyX3Rva2VuGAwgASgJEiQKBHN0ZXAYDSABKAsyFi5oZWRnZXJvdy52MS5TdGVwSW5wdXQSEgoKdGltZW91dF9tcxgOIAEoARIsCgphc19hdHRlbXB0GA8gASgLMhguaGVkZ2Vyb3cudjEuU3RlcEF0dGVtcHQSLgoMbWVzc2FnZV93YWl0GBAgASgLMhguaGVkZ2Vyb3cudjEuTWVzc2FnZVdhaXQiMQoLTWVzc2FnZVdhaXQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAEiegoLU3RlcEF0dGVtcHQSDwoHd2FpdF9tcxgBIAEoARIRCgl3YWl0ZWRfbXMYAiABKAESEwoLaXNfZGVjaWRpbmcYAyABKAgSFgoOd2FpdGluZ19hbGFybXMYBCABKA0SEQoEbmFtZRgFIAEoCUgAiAEBQgcKBV9uYW1lIuoBCg9SdW5TdGVwUmVzcG9uc2USJAoDZW5kGAEgASgOMhcuaGVkZ2Vyb3cudjEuUnVuU3RlcEVuZBINCgVyZXBseRgCIAEoDBInCgZjaGFuZ2UYAyABKAsyFy5oZWRnZXJvdy52MS5TdGVwQ2hhbmdlEikKCXJlamVjdGlvbhgEIAEoCzIWLmhlZGdlcm93LnYxLlJlamVjdGlvbhIPCgdmYWlsdXJlGAUgASgJEhIKCm1heV9ydW5fbXMYBiABKAESFQoNcmVhY2hlZF9saW1pdBgHIAEoCRISCgpzdGFsbGVkX21zGAggASgBIjcKEUNhbmNlbFN0ZXBSZXF1ZXN0EgsKA3J1bhgBIAEoCRIVCg1hd2FpdHNfc2lnbmFsGAIgASgIIiYKEkNhbmNlbFN0ZXBSZXNwb25zZRIQCghpc19rbm93bhgBIAEoCCItCgtXb3JrZXJTY29wZRIMCgRuYW1lGAEgASgJEhAKCHByZWZpeGVzGAIgAygJItwBChhGb3J3YXJkV29ya2VyQ2FsbFJlcXVlc3QSNAoHcmVuZXdhbBgBIAEoCzIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QSNQoHcmVzdWx0cxgCIAEoCzIkLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXF1ZXN0EioKBmRldGFjaBgDIAEoCzIaLmhlZGdlcm93LnYxLkRldGFjaFJlcXVlc3QSJwoFc2NvcGUYBCABKAsyGC5oZWRnZXJvdy52MS5Xb3JrZXJTY29wZSJSChlGb3J3YXJkV29ya2VyQ2FsbFJlc3BvbnNlEjUKB3JlbmV3YWwYASABKAsyJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZSKAAQoTRm9yd2FyZFdvcmtlclN0cmVhbRIyCgV3YXRjaBgBIAEoCzIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QSJwoFc2NvcGUYAiABKAsyGC5oZWRnZXJvdy52MS5Xb3JrZXJTY29wZRIMCgRub2RlGAMgASgJKoACCgpSdW5TdGVwRW5kEhwKGFJVTl9TVEVQX0VORF9VTlNQRUNJRklFRBAAEhkKFVJVTl9TVEVQX0VORF9SRUpFQ1RFRBABEhcKE1JVTl9TVEVQX0VORF9GQUlMRUQQAhIYChRSVU5fU1RFUF9FTkRfU0tJUFBFRBADEhUKEVJVTl9TVEVQX0VORF9CVVNZEAQSHAoYUlVOX1NURVBfRU5EX0lOVEVSUlVQVEVEEAUSFwoTUlVOX1NURVBfRU5EX0xBUFNFRBAGEhgKFFJVTl9TVEVQX0VORF9DUkFTSEVEEAcSHgoaUlVOX1NURVBfRU5EX0NSQVNIRURfQUxPTkUQCDLaAgoNV29ya2VyU2VydmljZRJQCgtTeW5jV29ya2VycxIfLmhlZGdlcm93LnYxLlN5bmNXb3JrZXJzUmVxdWVzdBogLmhlZGdlcm93LnYxLlN5bmNXb3JrZXJzUmVzcG9uc2USRAoHUnVuU3RlcBIbLmhlZGdlcm93LnYxLlJ1blN0ZXBSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuUnVuU3RlcFJlc3BvbnNlEk0KCkNhbmNlbFN0ZXASHi5oZWRnZXJvdy52MS5DYW5jZWxTdGVwUmVxdWVzdBofLmhlZGdlcm93LnYxLkNhbmNlbFN0ZXBSZXNwb25zZRJiChFGb3J3YXJkV29ya2VyQ2FsbBIlLmhlZGdlcm93LnYxLkZvcndhcmRXb3JrZXJDYWxsUmVxdWVzdBomLmhlZGdlcm93LnYxLkZvcndhcmRXb3JrZXJDYWxsUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
 
 /**
  * Names one state of a node's list of workers.
@@ -204,7 +204,7 @@ export type RunStepRequest = Message<"hedgerow.v1.RunStepRequest"> & {
   run: string;
 
   /**
-   * Id of the worker. An attempt may go to another one with equal handlers.
+   * Id of the worker. If it is full, the step may go to another one with equal handlers.
    *
    * @generated from field: uint32 worker = 3;
    */
@@ -275,6 +275,13 @@ export type RunStepRequest = Message<"hedgerow.v1.RunStepRequest"> & {
    * @generated from field: hedgerow.v1.StepAttempt as_attempt = 15;
    */
   asAttempt?: StepAttempt | undefined;
+
+  /**
+   * Present for a message, except from 0.11.0.
+   *
+   * @generated from field: hedgerow.v1.MessageWait message_wait = 16;
+   */
+  messageWait?: MessageWait | undefined;
 };
 
 /**
@@ -283,6 +290,30 @@ export type RunStepRequest = Message<"hedgerow.v1.RunStepRequest"> & {
  */
 export const RunStepRequestSchema: GenMessage<RunStepRequest> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_workers, 5);
+
+/**
+ * How a message waits for a free thread. The fields are those of StepAttempt.
+ *
+ * @generated from message hedgerow.v1.MessageWait
+ */
+export type MessageWait = Message<"hedgerow.v1.MessageWait"> & {
+  /**
+   * @generated from field: double wait_ms = 1;
+   */
+  waitMs: number;
+
+  /**
+   * @generated from field: double waited_ms = 2;
+   */
+  waitedMs: number;
+};
+
+/**
+ * Describes the message hedgerow.v1.MessageWait.
+ * Use `create(MessageWaitSchema)` to create a new message.
+ */
+export const MessageWaitSchema: GenMessage<MessageWait> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_workers, 6);
 
 /**
  * How an alarm or queued call gets its place in a worker.
@@ -317,6 +348,13 @@ export type StepAttempt = Message<"hedgerow.v1.StepAttempt"> & {
    * @generated from field: uint32 waiting_alarms = 4;
    */
   waitingAlarms: number;
+
+  /**
+   * Describes the alarm or the queued method, whose attempts get only a share of the slots. Absent: they may take all.
+   *
+   * @generated from field: optional string name = 5;
+   */
+  name?: string | undefined;
 };
 
 /**
@@ -324,7 +362,7 @@ export type StepAttempt = Message<"hedgerow.v1.StepAttempt"> & {
  * Use `create(StepAttemptSchema)` to create a new message.
  */
 export const StepAttemptSchema: GenMessage<StepAttempt> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 6);
+  messageDesc(file_hedgerow_v1_workers, 7);
 
 /**
  * @generated from message hedgerow.v1.RunStepResponse
@@ -365,6 +403,20 @@ export type RunStepResponse = Message<"hedgerow.v1.RunStepResponse"> & {
    * @generated from field: double may_run_ms = 6;
    */
   mayRunMs: number;
+
+  /**
+   * For BUSY: the limit that the chosen worker has reached, as a sentence. Empty if it has reached none.
+   *
+   * @generated from field: string reached_limit = 7;
+   */
+  reachedLimit: string;
+
+  /**
+   * For BUSY: milliseconds since such a step last got a slot in these workers.
+   *
+   * @generated from field: double stalled_ms = 8;
+   */
+  stalledMs: number;
 };
 
 /**
@@ -372,7 +424,7 @@ export type RunStepResponse = Message<"hedgerow.v1.RunStepResponse"> & {
  * Use `create(RunStepResponseSchema)` to create a new message.
  */
 export const RunStepResponseSchema: GenMessage<RunStepResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 7);
+  messageDesc(file_hedgerow_v1_workers, 8);
 
 /**
  * @generated from message hedgerow.v1.CancelStepRequest
@@ -398,7 +450,7 @@ export type CancelStepRequest = Message<"hedgerow.v1.CancelStepRequest"> & {
  * Use `create(CancelStepRequestSchema)` to create a new message.
  */
 export const CancelStepRequestSchema: GenMessage<CancelStepRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 8);
+  messageDesc(file_hedgerow_v1_workers, 9);
 
 /**
  * @generated from message hedgerow.v1.CancelStepResponse
@@ -417,7 +469,7 @@ export type CancelStepResponse = Message<"hedgerow.v1.CancelStepResponse"> & {
  * Use `create(CancelStepResponseSchema)` to create a new message.
  */
 export const CancelStepResponseSchema: GenMessage<CancelStepResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 9);
+  messageDesc(file_hedgerow_v1_workers, 10);
 
 /**
  * The scope of a worker's token, as the called node has checked it.
@@ -443,7 +495,7 @@ export type WorkerScope = Message<"hedgerow.v1.WorkerScope"> & {
  * Use `create(WorkerScopeSchema)` to create a new message.
  */
 export const WorkerScopeSchema: GenMessage<WorkerScope> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 10);
+  messageDesc(file_hedgerow_v1_workers, 11);
 
 /**
  * Has exactly one of the calls.
@@ -479,7 +531,7 @@ export type ForwardWorkerCallRequest = Message<"hedgerow.v1.ForwardWorkerCallReq
  * Use `create(ForwardWorkerCallRequestSchema)` to create a new message.
  */
 export const ForwardWorkerCallRequestSchema: GenMessage<ForwardWorkerCallRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 11);
+  messageDesc(file_hedgerow_v1_workers, 12);
 
 /**
  * @generated from message hedgerow.v1.ForwardWorkerCallResponse
@@ -498,7 +550,7 @@ export type ForwardWorkerCallResponse = Message<"hedgerow.v1.ForwardWorkerCallRe
  * Use `create(ForwardWorkerCallResponseSchema)` to create a new message.
  */
 export const ForwardWorkerCallResponseSchema: GenMessage<ForwardWorkerCallResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 12);
+  messageDesc(file_hedgerow_v1_workers, 13);
 
 /**
  * Opens a worker's stream at its home.
@@ -531,7 +583,7 @@ export type ForwardWorkerStream = Message<"hedgerow.v1.ForwardWorkerStream"> & {
  * Use `create(ForwardWorkerStreamSchema)` to create a new message.
  */
 export const ForwardWorkerStreamSchema: GenMessage<ForwardWorkerStream> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_workers, 13);
+  messageDesc(file_hedgerow_v1_workers, 14);
 
 /**
  * How a step has ended, unless its handler has returned.
@@ -566,7 +618,7 @@ export enum RunStepEnd {
   SKIPPED = 3,
 
   /**
-   * No worker with these handlers had a free slot for the attempt.
+   * No worker with these handlers had a free slot for the step.
    *
    * @generated from enum value: RUN_STEP_END_BUSY = 4;
    */

@@ -100,3 +100,23 @@ test.each([
     expect(take("a/", 1)).toBe(limit === undefined ? 1 : 0);
   },
 );
+
+test.each([
+  [{}, [172, 17, 2]],
+  [{ maxConcurrentSteps: 12 }, [7, 1, 1]],
+  [{ maxConcurrentAlarms: () => 2 }, [1, 1, 0]],
+  [{ maxThreads: () => 8 }, [6, 1, 1]],
+])("with the limits %p, three names whose handlers hang get %p slots", (runner, taken) => {
+  const slots = new AlarmSlots(systemRuntime().clock, runner as unknown as StepRunner, SEVERAL);
+  const takeAll = (name: string) =>
+    Array.from({ length: 300 }, () => slots.tryTake("a/", false, 0, name)).filter(Boolean).length;
+  expect(["charge", "mail", "remind"].map(takeAll)).toEqual(taken);
+});
+
+test("the retries of one name leave slots to its first attempts, and to the retries of another", () => {
+  const runner = { maxConcurrentAlarms: (_) => 8 } as StepRunner;
+  const slots = new AlarmSlots(systemRuntime().clock, runner, SEVERAL);
+  while (slots.tryTake("a/", true, 0, "charge") !== null);
+  expect(slots.hasFreeSlot("a/", false, "charge")).toBe(true);
+  expect(slots.hasFreeSlot("a/", true, "remind")).toBe(true);
+});

@@ -2,8 +2,7 @@ import { expect, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { ProcessStateHandlers } from "../../../../src/attach/state-handlers.ts";
 import { StateHandlerSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { StepCall } from "../../../../src/actors/workers/step-call.ts";
-import { WorkerSlots } from "../../../../src/actors/workers/worker-slots.ts";
+import { type SlotRequest, WorkerSlots } from "../../../../src/actors/workers/worker-slots.ts";
 
 test.each([
   { limits: { maxThreads: 8 }, slots: 8 },
@@ -12,9 +11,10 @@ test.each([
 ])("a worker with $limits gets $slots alarms and queued calls at once", ({ limits, slots }) => {
   const handler = create(StateHandlerSchema, { prefix: "holds/", ...limits });
   const workerSlots = new WorkerSlots(new ProcessStateHandlers([handler]));
-  const steps = [false, true].map(
-    (isQueued) => ({ prefix: "holds/", isQueued }) as StepCall["step"],
-  );
+  const steps = [false, true].map((isQueued) => ({
+    step: { prefix: "holds/", isQueued, isAlarm: !isQueued },
+    asAttempt: {},
+  }));
   let taken = 0;
   for (let round = 0; round < 300; round++) {
     for (const step of steps) {
@@ -24,4 +24,36 @@ test.each([
     }
   }
   expect(taken).toBe(slots);
+});
+
+function slotsWith(maxThreads: number): (request: SlotRequest) => number {
+  const handlers = ["a/", "b/"].map((prefix) => create(StateHandlerSchema, { prefix, maxThreads }));
+  const slots = new WorkerSlots(new ProcessStateHandlers(handlers));
+  return (request) => {
+    let taken = 0;
+    for (; slots.hasFree(request); taken++) slots.take(request);
+    return taken;
+  };
+}
+
+const message = (prefix: string): SlotRequest => ({ step: { prefix } });
+const alarm = (prefix: string, name: string): SlotRequest => ({
+  step: { prefix, isAlarm: true },
+  asAttempt: { name },
+});
+
+test.each([
+  [8, [8, 2, 2]],
+  [1, [1, 0, 0]],
+])(
+  "if messages hold all %d threads, each other kind of step gets Python's reserve",
+  (threads, taken) => {
+    const steps = [message("a/"), message("b/"), { ...alarm("a/", ""), asAttempt: {} }];
+    expect(steps.map(slotsWith(threads))).toEqual(taken);
+  },
+);
+
+test("two names whose handlers hang leave a thread to a third, also across prefixes", () => {
+  const steps = [alarm("a/", "charge"), alarm("b/", "mail"), alarm("a/", "remind")];
+  expect(steps.map(slotsWith(8))).toEqual([6, 1, 1]);
 });

@@ -133,6 +133,24 @@ describeWithPostgres("queued calls beside others", () => {
     expect(most).toBeWithin(1, 4);
   });
 
+  test("while the calls of one method hang, a call of another method runs", async () => {
+    const { url, queue } = await listsDatabase();
+    const { opened } = gate();
+    const begun: string[] = [];
+    const onMessage = (_: object, data: Uint8Array) => {
+      const { method } = JSON.parse(new TextDecoder().decode(data)) as { method: string };
+      begun.push(method);
+      return method === "charge" ? opened : undefined;
+    };
+    const keyStates = { "lists/": { initial: {}, onMessage, maxConcurrentAlarms: 8 } };
+    await startNode(url, { shards: 7, keyStates });
+    for (const n of range(12)) await queue(`lists/${n}`, '{"method":"charge"}');
+    await until(() => begun.length >= 6);
+    await queue("lists/quick", '{"method":"remind"}');
+    await until("the other method has run", () => begun.includes("remind"), 20_000);
+    expect(begun).toHaveLength(7);
+  });
+
   test.each([
     { correction: "is stored late", isLost: false },
     { correction: "is lost", isLost: true },

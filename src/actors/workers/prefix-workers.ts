@@ -7,6 +7,9 @@ import type { WorkerGroup } from "./worker-group.ts";
 import { attemptLimitOf } from "./worker-slots.ts";
 import { decodeUtf8 } from "../../runtime/utf8.ts";
 
+/** The results of `joinedNames`. Otherwise each change of a list would sort all workers' names again. */
+const JOINED_NAMES = new WeakMap<ReadonlySet<string>, string>();
+
 export interface ChosenWorker {
   readonly group: WorkerGroup;
   readonly id: number;
@@ -56,8 +59,7 @@ export class PrefixWorkers {
     const methodLists = known
       .map((each) => each.methods(prefix))
       .filter((names) => names !== undefined);
-    this.#methodsDiffer =
-      new Set(methodLists.map((names) => [...names].toSorted().join())).size > 1;
+    this.#methodsDiffer = new Set(methodLists.map(joinedNames)).size > 1;
   }
 
   /** The groups that can run the step. A group without the called method fits only if no worker has that method. */
@@ -84,6 +86,10 @@ export class PrefixWorkers {
 function methodOf(data: Uint8Array): unknown {
   const text = decodeUtf8(data);
   return isTooDeep(text, CALL_LEVELS) ? undefined : parseJsonObject(text)?.method;
+}
+
+function joinedNames(names: ReadonlySet<string>): string {
+  return JOINED_NAMES.getOrInsertComputed(names, () => [...names].toSorted().join());
 }
 
 /**

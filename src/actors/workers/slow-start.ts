@@ -1,4 +1,5 @@
 import type { Clock } from "../../runtime/runtime.ts";
+import type { PrefixWorkers } from "./prefix-workers.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
 
 /** The limit of a prefix whose first worker has just come. */
@@ -13,8 +14,8 @@ const DOUBLING_MS = 250;
 export class SlowStart {
   /** When each listed worker was first seen, by its id. */
   #seenAt = new Map<number, number>();
-  /** When the oldest worker of each prefix was first seen. */
-  readonly #servedSince = new Map<string, number>();
+  /** When the oldest worker of a prefix was first seen; Infinity without workers. */
+  readonly #servedSince = new WeakMap<PrefixWorkers, number>();
 
   constructor(
     private readonly clock: Clock,
@@ -25,25 +26,20 @@ export class SlowStart {
 
   /** Maximum attempts that may run now, and maximum waiting messages that may go to their owners at a time. */
   limitOf(prefix: string): number {
-    const now = this.clock.now();
-    const ageMs = now - (this.#servedSince.get(prefix) ?? now);
+    const workers = this.directory.workersOf(prefix);
+    const since = this.#servedSince.getOrInsertComputed(workers, this.#oldestOf);
+    const ageMs = Math.max(0, this.clock.now() - since);
     return Math.floor(FIRST_LIMIT * 2 ** (ageMs / DOUBLING_MS));
   }
 
+  readonly #oldestOf = ({ groups }: PrefixWorkers): number =>
+    groups
+      .flatMap(({ ids }) => ids)
+      .reduce((oldest, id) => Math.min(oldest, this.#seenAt.get(id) ?? this.clock.now()), Infinity);
+
   #update(): void {
     const now = this.clock.now();
-    const before = this.#seenAt;
-    this.#seenAt = new Map();
-    this.#servedSince.clear();
-    for (const { handlers, ids } of this.directory.groups) {
-      let oldest = now;
-      for (const id of ids) {
-        const seenAt = before.get(id) ?? now;
-        this.#seenAt.set(id, seenAt);
-        oldest = Math.min(oldest, seenAt);
-      }
-      for (const prefix of handlers.prefixes)
-        this.#servedSince.set(prefix, Math.min(oldest, this.#servedSince.get(prefix) ?? now));
-    }
+    const ids = this.directory.groups.flatMap((group) => group.ids);
+    this.#seenAt = new Map(ids.map((id) => [id, this.#seenAt.get(id) ?? now]));
   }
 }

@@ -1,5 +1,4 @@
 import type { MemberInfo } from "../../api/members.ts";
-import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import {
   type SyncWorkersRequest,
@@ -9,9 +8,11 @@ import {
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import { type PeerRoute, type Peers, serve } from "../../rpc/port.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
-import { PrefixWorkers } from "./prefix-workers.ts";
+import type { PrefixWorkers } from "./prefix-workers.ts";
 import { StepLeaseRenewal, type StepLeaseServer } from "./step-leases.ts";
-import { type OwnGroup, type WorkerGroup, workerGroupOf } from "./worker-group.ts";
+import type { OwnGroup, WorkerGroup } from "./worker-group.ts";
+import { WorkerIndex } from "./worker-index.ts";
+import { type NumberedGroups, OwnWorkerList, readWorkerList } from "./worker-lists.ts";
 import type { WorkerTiming } from "./worker-timing.ts";
 
 const { syncWorkers } = WorkerService.method;
@@ -37,7 +38,7 @@ interface Listing extends ReachedNode {
   /** Of the response to that request. */
   stepLeases: StepLeaseRenewal | null;
   version: ListVersion;
-  groups: readonly WorkerGroup[];
+  groups: NumberedGroups;
   readonly lose: () => void;
 }
 
@@ -75,13 +76,8 @@ export class WorkerDirectory {
   /** The requests in flight that `refresh` has sent, by node. `isOutdated`: another must follow. */
   readonly #refreshes = new Map<string, { readonly done: Promise<void>; isOutdated: boolean }>();
   readonly #observers = new Set<() => void>();
-  readonly #byPrefix = new Map<string, PrefixWorkers>();
-  /** Handlers whose last worker has just left the lists, by their signature. */
-  readonly #leaving = new Map<string, { handlers: ProcessStateHandlers; until: number }>();
-  #own: { list: readonly OwnGroup[]; groups: readonly WorkerGroup[]; revision: number };
-  #groups: readonly WorkerGroup[] = [];
-  #count = 0;
-  #prefixes: readonly string[] = [];
+  readonly #index = new WorkerIndex();
+  readonly #own: OwnWorkerList;
   #publishedAt = -Infinity;
   #publication: Timer | null = null;
   #tick: Timer | null;
@@ -90,22 +86,22 @@ export class WorkerDirectory {
 
   constructor(private readonly options: WorkerDirectoryOptions) {
     this.changed = new ConditionVariable(options.clock);
-    this.#own = { list: [], groups: [], revision: 0 };
+    this.#own = new OwnWorkerList(options.self);
     this.#tick = options.clock.schedule(0, () => this.#onTick());
   }
 
   get groups(): readonly WorkerGroup[] {
-    return this.#groups;
+    return this.#index.groups;
   }
 
   /** The number of all workers. */
   get count(): number {
-    return this.#count;
+    return this.#index.count;
   }
 
   /** The prefixes that have workers. */
   get prefixes(): readonly string[] {
-    return this.#prefixes;
+    return this.#index.prefixes;
   }
 
   /** The members that may run with `--workers`, and have not responded to this node for some seconds. */
@@ -131,18 +127,7 @@ export class WorkerDirectory {
   }
 
   workersOf(prefix: string): PrefixWorkers {
-    let workers = this.#byPrefix.get(prefix);
-    if (workers === undefined) {
-      const groups = this.#groups.filter(({ handlers }) => handlers.has(prefix));
-      const leaving = Array.from(this.#leaving.values(), ({ handlers }) => handlers);
-      workers = new PrefixWorkers(
-        prefix,
-        groups,
-        leaving.filter((each) => each.has(prefix)),
-      );
-      this.#byPrefix.set(prefix, workers);
-    }
-    return workers;
+    return this.#index.workersOf(prefix);
   }
 
   /** Returns undefined if the node at this address is out of reach, or runs without `--workers`. */
@@ -209,8 +194,7 @@ export class WorkerDirectory {
     this.#tickedAt = now;
     for (const [address, { askedAt }] of this.#listings)
       if (now - askedAt >= this.#silenceMs) this.#lose(address);
-    for (const [signature, { until }] of this.#leaving)
-      if (now >= until && this.#leaving.delete(signature)) this.#rebuild();
+    if (this.#index.expire(now)) this.#notify();
     this.#publish();
 
     const incarnations = new Map(members().map((each) => [each.address, each.incarnation]));
@@ -225,28 +209,26 @@ export class WorkerDirectory {
   }
 
   #publish(): void {
-    const { clock, self, ownGroups } = this.options;
+    const { clock, ownGroups } = this.options;
     this.#publication?.cancel();
     this.#publication = null;
-    const list = ownGroups();
-    const idsOf = (groups: readonly OwnGroup[]) => groups.map(({ ids }) => ids.join()).join(" ");
-    if (idsOf(list) === idsOf(this.#own.list)) return;
+    const before = this.#own.groups;
+    if (!this.#own.update(ownGroups())) return;
     this.#publishedAt = clock.now();
-    const groups = list.map((group) => workerGroupOf(self, group));
-    this.#own = { list, groups, revision: this.#own.revision + 1 };
-    this.#rebuild();
+    this.#replace(before, this.#own.groups);
     for (const address of this.#listings.keys()) void this.refresh(address);
   }
 
-  #respond({ node, own, known }: SyncWorkersRequest) {
+  #respond({ node, own, known, keepsHandlers }: SyncWorkersRequest) {
     const listed = this.#listings.get(node)?.version;
     if (own !== undefined && (listed === undefined || isNewer(own, listed)))
       void this.refresh(node);
     const version = this.#version;
-    const list = known === undefined || isNewer(version, known) ? this.#own.list : [];
+    const isKnown = known !== undefined && !isNewer(version, known);
+    const kept = keepsHandlers && known?.incarnation === version.incarnation ? known.revision : 0;
     return {
       version,
-      groups: list.map(({ handlers, ids }) => ({ handlers: [...handlers], ids: [...ids] })),
+      groups: isKnown ? [] : this.#own.listedAfter(kept),
       hasLostCaller: this.#absences.get(node)?.cause === "lost",
       stepLeases: this.options.stepLeases.renew(node),
     };
@@ -257,7 +239,7 @@ export class WorkerDirectory {
     const { clock, peers, self: node } = this.options;
     const askedAt = clock.now();
     const asked = this.#listings.get(address);
-    const request = { node, own: this.#version, ...(asked && { known: asked.version }) };
+    const request = { node, own: this.#version, ...(asked && { known: asked.version, keepsHandlers: true }) };
     try {
       const options = { timeoutMs: this.#silenceMs };
       const response = await peers.unary(address, syncWorkers, request, options);
@@ -286,8 +268,9 @@ export class WorkerDirectory {
     }
     if (!isNewer(version, listing.version)) return;
     listing.version = { incarnation: version.incarnation, revision: version.revision };
-    listing.groups = groups.map((group) => workerGroupOf(address, group));
-    this.#rebuild();
+    const known = listing.groups;
+    listing.groups = readWorkerList(address, groups, known);
+    this.#replace(known.values(), listing.groups.values());
   }
 
   #lose(address: string): void {
@@ -297,19 +280,16 @@ export class WorkerDirectory {
     this.#absences.set(address, { cause: "lost", since: listing.askedAt, incarnation: undefined });
     listing.lose();
     this.options.onOwnerLost(address);
-    this.#rebuild();
+    this.#replace(listing.groups.values(), []);
   }
 
-  #rebuild(): void {
-    const until = this.options.clock.now() + this.options.leaseMs;
-    const others = [...this.#listings.values()].flatMap(({ groups }) => groups);
-    for (const { signature, handlers } of this.#groups)
-      this.#leaving.set(signature, { handlers, until });
-    this.#groups = [...this.#own.groups, ...others];
-    for (const { signature } of this.#groups) this.#leaving.delete(signature);
-    this.#count = this.#groups.reduce((sum, { ids }) => sum + ids.length, 0);
-    this.#prefixes = [...new Set(this.#groups.flatMap(({ handlers }) => handlers.prefixes))];
-    this.#byPrefix.clear();
+  #replace(before: Iterable<WorkerGroup>, after: Iterable<WorkerGroup>): void {
+    const { clock, leaseMs } = this.options;
+    this.#index.replace(before, after, clock.now() + leaseMs);
+    this.#notify();
+  }
+
+  #notify(): void {
     this.changed.wakeAll();
     for (const observer of this.#observers) observer();
   }
@@ -321,7 +301,7 @@ function newListing(): Listing {
     askedAt: -Infinity,
     stepLeases: null,
     version: { incarnation: -1, revision: 0 },
-    groups: [],
+    groups: new Map(),
     lost: end.signal,
     lose: () => end.abort(),
   };

@@ -10,6 +10,7 @@ const MAX_TIMEOUT_MS = 50 * 60_000;
 
 /** Workers of this node that have equal handlers, as it lists them for other nodes. */
 export interface OwnGroup {
+  /** The same array while the group has workers. */
   readonly handlers: readonly StateHandler[];
   readonly ids: readonly number[];
 }

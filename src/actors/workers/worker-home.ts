@@ -7,6 +7,7 @@ import { depthIn } from "../../owners/callers.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
+import { checkListLimits, type Declaration, serviceNameOf } from "./list-limits.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import { SKIPPED, Worker } from "./worker.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
@@ -55,7 +56,7 @@ export class WorkerHome {
       return { isKnown: !awaitsSignal || (await this.confirmSignal(run, signal)) };
     }),
   ];
-  readonly #byId = new Map<number, { worker: Worker; pool: WorkerPool; signature: string }>();
+  readonly #byId = new Map<number, Declaration & { worker: Worker; pool: WorkerPool }>();
   readonly #byAttachment = new Map<Attachment, Worker>();
   /** By the encoded handlers. */
   readonly #pools = new Map<string, WorkerPool>();
@@ -80,6 +81,11 @@ export class WorkerHome {
     });
   }
 
+  /** Throws `too_large` or `overloaded` if this node's list has no capacity for a worker with these handlers. */
+  checkCapacity(handlers: readonly StateHandler[], scope: string | null): void {
+    checkListLimits(declarationOf(handlers, scope), [...this.#byId.values()]);
+  }
+
   add(attachment: Attachment, handlers: readonly StateHandler[], scope: string | null): void {
     const { runtime, shards: shard, handlerFailures, timing, directory } = this.options;
     const { clock, random } = runtime;
@@ -95,11 +101,11 @@ export class WorkerHome {
         if (step !== undefined) orphan(step);
       },
     });
-    const signature = signatureOf(handlers);
+    const { service, signature } = declarationOf(handlers, scope);
     const pool = this.#pools.get(signature) ?? new WorkerPool(clock, handlers);
     this.#pools.set(signature, pool);
     pool.workers.add(worker);
-    this.#byId.set(id, { worker, pool, signature });
+    this.#byId.set(id, { worker, pool, service, signature });
     this.#byAttachment.set(attachment, worker);
   }
 
@@ -171,6 +177,11 @@ export class WorkerHome {
       unfollow?.();
     }
   }
+}
+
+function declarationOf(handlers: readonly StateHandler[], scope: string | null): Declaration {
+  const prefixes = handlers.map(({ prefix }) => prefix);
+  return { service: serviceNameOf(scope, prefixes), signature: signatureOf(handlers) };
 }
 
 function orphan(step: RemoteStep): void {

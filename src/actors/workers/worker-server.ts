@@ -161,6 +161,7 @@ export class WorkerServer extends AttachServer {
     const handlers = request.stateHandlers?.handlers ?? [];
     checkWorkerHandlers(handlers);
     if (scope !== undefined) checkWorkerShare(scope, [...this.home.all()], MAX_WORKERS);
+    this.home.checkCapacity(handlers, scope?.name ?? null);
     const response = super.attach(request);
     const attachment = this.attachments.get(response.attachment ?? "");
     attachment.hasRunBefore = request.wasWorker === true;

@@ -166,7 +166,8 @@ type waitFailures struct {
 func (f *waitFailures) add(failure *Error) {
 	f.last = failure
 	f.count++
-	if failure.isOutcomeUnknown() || failure.Code == ErrClaimLost {
+	// An absent leader may have missed the withdrawal of a request whose wait has elapsed.
+	if failure.isOutcomeUnknown() || failure.Code == ErrClaimLost || failure.Code == errNotAcquired {
 		f.mayHavePermit = true
 	}
 	if !failure.isOutcomeUnknown() && failure.Code != ErrUnavailable {

@@ -54,6 +54,8 @@ export interface LeaseOptions {
   readonly mustYield?: (options: CallOptions) => Promise<boolean>;
   /** Milliseconds for which this node must leave a free lock to others. Default 0. */
   readonly stayOutMs?: () => number;
+  /** Called when a read finds the lock free. Resolves to the milliseconds for which it is the turn of others; default 0. */
+  readonly othersTurnMs?: ((releasedToken: number) => Promise<number>) | undefined;
   /**
    * Ends the use of the lease by another process, before each release. Resolves when that process no longer counts on
    * any token of this node. Returns null if there is nothing to wait for.
@@ -309,14 +311,18 @@ export class Lease implements Leadership {
 
   /** Reads the row. Returns how to take it over now, or null if this node must wait. */
   async #read(): Promise<leaseState.TakeoverAttempt | null> {
-    const { store, rowName, timing } = this.options;
+    const { store, rowName, timing, othersTurnMs } = this.options;
     const row = await this.#call("read", (call) => store.read(rowName, call));
     if (row !== null) this.#onRow(row);
     this.#failures = 0;
     if (this.#state.kind !== "contending") return null;
     const decision = leaseState.decideTakeover(this.#state, row, this.#now(), timing);
     this.#state = decision.state;
-    return decision.attempt;
+    const isFree = decision.attempt !== null && (row === null || row.ageMs === Infinity);
+    const turnMs = isFree && othersTurnMs ? await othersTurnMs(row?.token ?? 0) : 0;
+    if (turnMs <= 0) return decision.attempt;
+    this.#postpone(turnMs - this.#takeoverDelayMs);
+    return null;
   }
 
   async #takeOver(attempt: leaseState.TakeoverAttempt): Promise<boolean> {

@@ -15,6 +15,8 @@ const REPORT_AFTER_MS = 1_000;
 export interface LeaseEvents {
   readonly onHeld: (held: HeldLock) => void;
   readonly onMiss: (error: HedgerowError | null) => void;
+  /** See `LeaseOptions`. */
+  readonly othersTurnMs?: (releasedToken: number) => Promise<number>;
 }
 
 export interface AcquisitionOptions extends QueueRequest {
@@ -46,6 +48,10 @@ export class Acquisition {
   /** Fencing token of the leader that knows this waiter. */
   #leader = 0;
   #asked = 0;
+  /** Whether the leader has responded to the last request for the position. */
+  #hasPosition = false;
+  /** A release that this waiter has found by itself, and the end of the turns of the waiters ahead. */
+  #foundFree: { readonly token: number; readonly turnAt: number } | null = null;
   #reportedCallers = 0;
   #isNotified = false;
   #nextAsk: Timer | null = null;
@@ -63,6 +69,7 @@ export class Acquisition {
         clock.schedule(0, () => this.#leave(Number(held.token)));
       },
       onMiss: (error) => this.#onMiss(error),
+      othersTurnMs: (token) => this.#othersTurnMs(token),
     });
   }
 
@@ -153,6 +160,7 @@ export class Acquisition {
     const leader = response?.token ?? this.#leader;
     this.isBehindOthers = ahead > 0;
     this.#lease.takeoverDelayMs = ahead * HANDOVER_MS;
+    this.#hasPosition = response !== null;
     // The release may have happened between two leaders.
     if (leader !== this.#leader && ahead === 0) this.#lease.checkNow();
     this.#leader = leader;
@@ -160,6 +168,23 @@ export class Acquisition {
     this.#nextPoll?.cancel();
     if (ahead === 0) this.#schedulePoll();
     else this.#firstRead.resolve();
+  }
+
+  /**
+   * A timed read may find the lock free while it is the turn of a waiter or reservation ahead, which may also have come
+   * since the last response. The leader notifies this waiter after them, so their turns only end here if that message is lost.
+   */
+  async #othersTurnMs(token: number): Promise<number> {
+    const { clock } = this.options;
+    // The first waiter's first read directly follows the leader's response.
+    const isFirst = !this.isBehindOthers && !this.hasMissed;
+    if (this.#isNotified || !this.#hasPosition || isFirst) return 0;
+    if (this.#foundFree?.token !== token) {
+      const ahead = (await this.#enter())?.reply.ahead ?? 0;
+      if (ahead === 0) return 0;
+      this.#foundFree = { token, turnAt: clock.now() + (ahead + 1) * HANDOVER_MS };
+    }
+    return this.#isNotified ? 0 : this.#foundFree.turnAt - clock.now();
   }
 
   #schedulePoll(): void {

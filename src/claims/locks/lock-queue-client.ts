@@ -164,8 +164,8 @@ export class LockQueueClient {
     for (const { resolve } of batch) resolve?.();
   }
 
-  #waitedMs(since: number): number {
-    return Math.round(Math.max(0, this.options.runtime.clock.now() - since));
+  #waitedMs(since: number): bigint {
+    return BigInt(Math.round(Math.max(0, this.options.runtime.clock.now() - since)));
   }
 
   async #reportReleases(batch: readonly ReleaseReport[]): Promise<void> {

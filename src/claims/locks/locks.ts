@@ -383,6 +383,7 @@ export class Locks {
       once: true,
       warner: this.#warner,
       onMiss: (error) => contending?.onMiss(error),
+      othersTurnMs: async (token) => (await contending?.othersTurnMs?.(token)) ?? 0,
       onChange: (holds, token, why) => {
         if (holds) {
           const gained: HeldLock = new HeldLock(name, token, lease, () => this.#release(gained));

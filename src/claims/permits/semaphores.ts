@@ -1,4 +1,4 @@
-import { errorFields, HedgerowError } from "../../errors.ts";
+import { errorFields, explainedTimeoutError, HedgerowError } from "../../errors.ts";
 import {
   AcquirePermitResponse_Outcome as Outcome,
   ClaimService,
@@ -28,6 +28,8 @@ const { acquirePermit, awaitPermits, findPermit, releasePermit, renewPermits } =
 const WITHDRAW_TIMEOUT_MS = 3_000;
 const RELEASE_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 1_000;
+/** Milliseconds for a withdrawal if the client's wait goes on. A second after its call's wait, a client takes the node for silent. */
+const QUICK_WITHDRAW_MS = 500;
 /** Milliseconds between the requests of a waiter that the leader does not queue yet: see OUTCOME_OTHER_LIMIT. */
 const OTHER_LIMIT_PAUSE_MS = 500;
 /** Limits concurrent requests, since a batch of responses blocks the event loop for some milliseconds. */
@@ -191,7 +193,9 @@ export class Semaphores {
       });
     } catch (error) {
       // Waits for the withdrawal: the owner may retry at another node, and must not conflict with this request.
-      await this.#within(WITHDRAW_TIMEOUT_MS, this.#permits.leaving(wanted));
+      const goesOn = wanted.nextWaitId !== undefined && HedgerowError.is(error, "timeout");
+      const boundMs = goesOn ? QUICK_WITHDRAW_MS : WITHDRAW_TIMEOUT_MS;
+      await this.#within(boundMs, this.#permits.leaving(wanted));
       throw error;
     }
   }
@@ -210,7 +214,8 @@ export class Semaphores {
     const local = taken instanceof Promise ? await taken : taken;
     try {
       return onAcquired(local, await this.#askFor(local, operation));
-    } catch (error) {
+    } catch (thrown) {
+      const error = wanted.nextWaitId === undefined ? thrown : asElapsedWait(thrown, operation);
       this.#poller.forget(wanted.grant);
       // These errors prove that the grant is neither held nor queued, or must count until it expires.
       const tookNothing = HedgerowError.is(
@@ -239,7 +244,7 @@ export class Semaphores {
       const incarnation = this.#options.incarnation();
       const request = () => {
         local.asked = true;
-        const waitedMs = Math.floor(clock.now() - startedAt);
+        const waitedMs = BigInt(Math.floor(clock.now() - startedAt));
         const process = { holder, incarnation: BigInt(incarnation), detached };
         return { claim: wanted, limit, wait, waitedMs, waitId, ...process };
       };
@@ -306,6 +311,16 @@ export class Semaphores {
     using bound = new Operation(this.#options.runtime.clock, "release", {}, boundMs);
     await bound.race(work).catch(() => {}); // the release continues in the background
   }
+}
+
+/**
+ * A call that has spent its wait without a leader has elapsed like any other. A client would take the leader's
+ * `unavailable` for this node's, and give up a wait to which no node seems to respond.
+ */
+function asElapsedWait(error: unknown, { ended }: Operation): unknown {
+  const codes = ["unavailable", "no_leader", "not_leader", "outcome_unknown", "stopped", "fenced", "other_cluster"] as const;
+  if (ended?.code !== "timeout" || !HedgerowError.is(error, ...codes)) return error;
+  return explainedTimeoutError(ended, error.message, error);
 }
 
 function refusalError(wanted: PermitRequest, outcome: Outcome, limit: number): HedgerowError {

@@ -65,7 +65,7 @@ export class GrantWait {
   readonly #clock: Clock;
   readonly #contactDeadline: number;
   #contact: Contact;
-  /** Whether `already_held` may be due to an unused permit, which will expire. */
+  /** Whether `already_held` may be due to an unused permit, which will expire, or to a withdrawal that the leader has missed. */
   #mayBeOwnPermit: boolean;
   #previousError: unknown = null;
   /** The `hold` of the next call. A retry keeps it, and so gets the grant of a lost response. */
@@ -134,7 +134,7 @@ export class GrantWait {
     if (error.code === "not_acquired" && waitMs === leftMs) return false;
     if (error.code === "already_held" && !this.#mayBeOwnPermit) return false;
     const isBroken = isOutcomeUnknownToClient(error);
-    this.#mayBeOwnPermit ||= isBroken || error.code === "canceled";
+    this.#mayBeOwnPermit ||= isBroken || HedgerowError.is(error, "canceled", "not_acquired");
     if (hasNodeResponded(error)) this.#contact = "established";
     if (this.#contact === "established") return true;
     const needsProbe = isBroken && this.#contact === "none";

@@ -15,7 +15,8 @@ import type { LeaseRequest } from "../../claims/permits/permit-leases.ts";
 const { acquireLock, releaseLock, acquireSemaphore, releaseSemaphore, cancelWait } =
   HedgerowService.method;
 
-const MAX_WAITED_MS = 86_400_000;
+/** A century. No real wait is longer, so the limit changes no order. */
+const MAX_WAITED_MS = 36_500 * 86_400_000;
 
 /** Handlers that acquire, renew and release clients' locks and permits. `address`: this node's address. */
 export function claimRoutes(address: string, parts: ClientParts): PeerRoute[] {

@@ -502,6 +502,20 @@ export const LOCKS_AND_PERMITS: readonly Case[] = [
     ],
   },
   {
+    name: "after an elapsed wait, already_held does not end the wait, since an absent leader may have missed the withdrawal",
+    steps: [
+      { call: "permit", name },
+      { request: "AcquireSemaphore", respond: { error: "not_acquired" } },
+      { request: "AcquireSemaphore", respond: { error: "already_held" } },
+      {
+        request: "AcquireSemaphore",
+        with: { owner: "$owner" },
+        respond: { message: { owner: "$owner", lease: "8s" } },
+      },
+      { returns: "$owner" },
+    ],
+  },
+  {
     name: "after a lost response, already_held does not end the wait, since that permit may be the caller's",
     steps: [
       { call: "permit", name },

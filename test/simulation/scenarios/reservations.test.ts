@@ -217,12 +217,59 @@ test("a lock is handed over at once after many clients have returned, although t
   expect(story.outcome(Promise.all(returned)).tookMs).toBeLessThan(HANDOVER_MS);
 });
 
+test.each([
+  ["knows of the reservation", true],
+  ["has entered before the reservation", false],
+])("a waiter that %s leaves the free lock to it, whenever its own read comes", (_, knows) => {
+  const { queues } = nodes[0].core.locks;
+  const overtaken: number[] = [];
+  // The waiter reads the row each second if it is the first, and else when the holder's lease may have ended.
+  for (let releaseAtMs = 200; releaseAtMs < 2_000; releaseAtMs += 200) {
+    const name = `job-${releaseAtMs}`;
+    const acquire = (node: SimulatedNode, call: Call) =>
+      node.core.locks.leases.acquire({ name, leaseMs: 1_000, ...call }, {});
+    const reserve = () => {
+      const reservations = [create(LockReservationSchema, { name, waitId: "A", waitedMs: 9_000n })];
+      queues.serveReserve({ member: nodes[1].address, reservations });
+    };
+    const holder = story.value(nodes[0].core.locks.lock(name, { leaseMs: 1_000 }).acquire());
+    if (knows) reserve();
+    const order: string[] = [];
+    void acquire(nodes[2], { waitId: "B", waitMs: LONG_MS, waitedMs: 0 }).then(() => order.push("B"));
+    story.pass(releaseAtMs);
+    queues.serveReserve({ member: nodes[1].address, reservations: [create(LockReservationSchema, { name, waitId: "A" })] });
+    reserve();
+    story.value(holder.release());
+    story.pass(HANDOVER_MS - 100);
+    if (order.length > 0) overtaken.push(releaseAtMs);
+    story.until("the waiter has the lock after the reservation's turn", 200, () => order.length > 0);
+  }
+  expect(overtaken).toEqual([]);
+});
+
+test.each(["lock", "permit"] as const)("waiters for a %s keep their order after months", (kind) => {
+  const DAY_MS = 86_400_000;
+  const call = (node: SimulatedNode, waitId: string, days: number, waitMs = LONG_MS) =>
+    KINDS[kind](node, { waitId, waitMs, waitedMs: days * DAY_MS }, false);
+  const release = story.value(call(nodes[0], "holder", 0, 0)) as Release;
+  for (const [index, days] of [40, 60, 100].entries()) {
+    void call(nodes[index] as SimulatedNode, `${days} days`, days).then((releaseOwn) => {
+      served.push(`${days} days`);
+      return releaseOwn?.();
+    });
+    story.pass(100);
+  }
+  story.value(release());
+  story.pass(500);
+  expect(served).toEqual(["100 days", "60 days", "40 days"]);
+});
+
 test("a reservation that is sent twice ends with its call", () => {
   const { queues } = nodes[0].core.locks;
   const reservation = create(LockReservationSchema, {
     name: "jobs",
     waitId: "next",
-    waitedMs: 5_000,
+    waitedMs: 5_000n,
   });
   queues.serveReserve({ member: nodes[1].address, reservations: [reservation, reservation] });
   const call = { waitId: "next", waitMs: LONG_MS, waitedMs: 4_000 };

@@ -31,11 +31,11 @@ test("calls for leased permits reach the node, with their errors", async () => {
   const request = { name: "jobs", limit: 2, owner: "a" };
   const { owner, lease } = await client.acquireSemaphore({ ...request, wait: durationFromMs(500) });
   expect([owner, lease && durationMs(lease)]).toEqual(["a", 1_000]);
-  await client.acquireSemaphore({ ...request, hold: "h", waited: durationFromMs(300) });
+  await client.acquireSemaphore({ ...request, hold: "h", waited: durationFromMs(60 * 86_400_000) });
   const common = { semaphore: "jobs", limit: 2, owner: "a" };
   expect(asked).toEqual([
     { ...common, hold: "", waitMs: 500, waitedMs: 0 },
-    { ...common, hold: "h", waitMs: undefined, waitedMs: 300 },
+    { ...common, hold: "h", waitMs: undefined, waitedMs: 60 * 86_400_000 },
   ]);
   const other = client.acquireSemaphore({ ...request, owner: "b" });
   expect(await failureOf(other)).toMatchObject({ code: "taken", message: "semaphore full" });

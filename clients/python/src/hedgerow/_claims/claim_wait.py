@@ -53,7 +53,10 @@ class ClaimWait:
         self._has_called = False
         self._has_responded = False
         self._earlier_grant: Literal["none", "lost", "unknown"] = "none"
-        """Whether an earlier call of this wait has got a grant. The node may keep that until its lease ends."""
+        """Whether an earlier call of this wait has got a grant. The node may keep that until its lease ends.
+
+        An elapsed call counts as a lost grant, since an absent leader may have missed its withdrawal.
+        """
         self._failures = 0
         self._next_wait_id: str | None = None
 
@@ -90,7 +93,7 @@ class ClaimWait:
             self.hold = str(uuid.uuid4())
         if is_outcome_unknown(error):
             self._earlier_grant = "unknown"
-        elif error.code == "claim_lost" and self._earlier_grant == "none":
+        elif error.code in _REFUSAL_CODES and self._earlier_grant == "none":
             self._earlier_grant = "lost"
         has_node_died = error.code == "outcome_unknown" and now() > sent_at + _NODE_HAS_WAITED
         if error.code not in _SILENCE_CODES or has_node_died:

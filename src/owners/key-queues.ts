@@ -1,3 +1,4 @@
+import type { LostWorkerCheck } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
@@ -11,6 +12,7 @@ import {
   type BusyHandler,
   cycleError,
   explainDelay,
+  explainSilentHome,
   notDoneError,
   notStartedError,
   shortOfMemoryError,
@@ -52,7 +54,7 @@ export interface KeyTurn extends HandlerGuard {
   /** Lists a turn without a message in `busyKeys`. */
   readonly setWork: (work: TurnWork) => void;
   /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
-  readonly setLostWorkerCheck: (isLost: () => Promise<boolean>) => void;
+  readonly setLostWorkerCheck: (check: LostWorkerCheck) => void;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most handlers that led to one of these messages. */
@@ -80,6 +82,8 @@ interface KeyQueue {
   /** null unless `setWork` was called. */
   work: TurnWork | null;
   stage: TurnStage;
+  /** null until a worker has the step. */
+  worker: LostWorkerCheck | null;
   stageSince: number;
   isStuck: boolean;
   /** In the stage "slot", all such queues of the key's prefix; else null. */
@@ -218,16 +222,16 @@ export class KeyQueues {
       stage: "handler",
       stageSince: since,
       isStuck: false,
+      worker: null,
       awaitingSlot: null,
       waiters,
     };
     this.#queues.set(message.key, queue);
-    let isWorkerLost: (() => Promise<boolean>) | undefined;
     return {
-      setLostWorkerCheck: (isLost) => {
-        isWorkerLost = isLost;
+      setLostWorkerCheck: (check) => {
+        queue.worker = check;
       },
-      awaitsLostWorker: () => isWorkerLost?.(),
+      awaitsLostWorker: () => queue.worker?.isLost(),
       release: () => this.#passTurn(queue),
       enterStage: (stage) => this.#enterStage(queue, stage),
       setWork: (work) => {
@@ -307,6 +311,8 @@ export class KeyQueues {
 
   /** Blames the present turn if it has taken half of the waiter's time, and else the turns before it. */
   #explainDelay(queue: KeyQueue, waiter: Waiter | null): string {
+    const silentHome = queue.worker?.silentHome();
+    if (silentHome) return explainSilentHome(queue.message.key, silentHome);
     const handler = this.#handlerOf(queue);
     const now = this.clock.now();
     if (waiter === null || handler.busyMs >= (now - waiter.since) / 2) return explainDelay(handler);

@@ -43,6 +43,12 @@ export function explainDelay(cause: BusyHandler | LongQueue): string {
   return `${problem}: send fewer at once, spread them over more keys, or make the handler faster`;
 }
 
+/** Says that a message is late since its step, or the one before it, is at a node that does not respond. */
+export function explainSilentHome(key: string, home: string): string {
+  const problem = `${home}, the node of the worker that runs the step of ${JSON.stringify(key)}, is silent`;
+  return `${problem}: see \`hedgerow doctor\`, and allow for a lease, after which another worker runs the step`;
+}
+
 /** The error of a message whose time has ended in its handler. */
 export function notDoneError(why: string): HedgerowError {
   const extras = { reason: "deadline", facts: { why } } as const;

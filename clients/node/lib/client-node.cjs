@@ -6504,7 +6504,7 @@ class GrantWait {
     if (error.code === "already_held" && !this.#mayBeOwnPermit)
       return false;
     const isBroken = isOutcomeUnknownToClient(error);
-    this.#mayBeOwnPermit ||= isBroken || error.code === "canceled";
+    this.#mayBeOwnPermit ||= isBroken || HedgerowError.is(error, "canceled", "not_acquired");
     if (hasNodeResponded(error))
       this.#contact = "established";
     if (this.#contact === "established")

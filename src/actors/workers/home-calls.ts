@@ -88,7 +88,10 @@ export class HomeCalls {
   ): Promise<StepResult | null> {
     const step: OpenStep = { home, call, onOver: null, hasEnded: false };
     this.#open.add(step);
-    waiting.setLostWorkerCheck?.(() => this.#isWorkerLost(step));
+    waiting.setLostWorkerCheck?.({
+      isLost: () => this.#isWorkerLost(step),
+      silentHome: () => (!step.hasEnded && this.options.directory.isSilent(home) ? home : null),
+    });
     try {
       const result =
         home === this.options.self

@@ -64,8 +64,8 @@ export class MissingWorkers {
     if (ended?.code === "stopped") throw refusedAtStopError();
     if (ended !== null && ended.code !== "timeout") throw ended;
     if (isReleased) return void this.#released.add(operation);
-    const errorOf = directory.workersOf(prefix).count > 0 ? backlogError : noWorkerError;
-    throw errorOf(prefix, operation.remainingMs());
+    if (directory.workersOf(prefix).count > 0) throw backlogError(prefix, operation.remainingMs());
+    throw noWorkerError(prefix, operation.remainingMs(), directory.unreachedHomes);
   }
 
   #checkLater(): void {
@@ -85,7 +85,16 @@ export class MissingWorkers {
 }
 
 /** `restMs` is the rest of the message's timeout. That delay keeps the sender from another attempt, which could end in a timeout. */
-export function noWorkerError(prefix: string, restMs: number): HedgerowError {
+export function noWorkerError(
+  prefix: string,
+  restMs: number,
+  [silentHome]: readonly string[],
+): HedgerowError {
+  if (silentHome !== undefined) {
+    const problem = `no worker of ${JSON.stringify(prefix)} is in reach, and the node ${silentHome} is silent`;
+    const fix = "try again when its workers have attached elsewhere, or see `hedgerow doctor`";
+    return unsentError(`${problem}: ${fix}`, restMs);
+  }
   const problem = `no worker takes the steps of ${JSON.stringify(prefix)}`;
   return unsentError(`${problem}: start its service, or see its log`, restMs);
 }

@@ -135,6 +135,13 @@ export class WorkerDirectory {
     return this.#listings.get(address);
   }
 
+  /** Whether another node has missed the response to a read of its list, though it may still count as in reach. */
+  isSilent(address: string): boolean {
+    const { self, clock, timing } = this.options;
+    const askedAt = this.#listings.get(address)?.askedAt ?? -Infinity;
+    return address !== self && clock.now() - askedAt > 2 * timing.syncEveryMs;
+  }
+
   /** Milliseconds that the lease of another node's step has left; 0 if its owner is out of reach, or no longer awaits it. */
   stepLeaseMs(owner: string, run: string): number {
     const endsAt = this.#listings.get(owner)?.stepLeases?.endOf(run) ?? -Infinity;
@@ -239,7 +246,11 @@ export class WorkerDirectory {
     const { clock, peers, self: node } = this.options;
     const askedAt = clock.now();
     const asked = this.#listings.get(address);
-    const request = { node, own: this.#version, ...(asked && { known: asked.version, keepsHandlers: true }) };
+    const request = {
+      node,
+      own: this.#version,
+      ...(asked && { known: asked.version, keepsHandlers: true }),
+    };
     try {
       const options = { timeoutMs: this.#silenceMs };
       const response = await peers.unary(address, syncWorkers, request, options);

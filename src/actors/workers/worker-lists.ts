@@ -64,7 +64,10 @@ export function readWorkerList(
   for (const [index, each] of listed.entries()) {
     // A node of 0.11.0 has no numbers, and sends all handlers each time.
     const group = each.number === 0 ? undefined : known.get(each.number);
-    groups.set(each.number || -1 - index, group ? withIds(group, each.ids) : workerGroupOf(home, each));
+    groups.set(
+      each.number || -1 - index,
+      group ? withIds(group, each.ids) : workerGroupOf(home, each),
+    );
   }
   return groups;
 }

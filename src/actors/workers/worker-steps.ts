@@ -276,7 +276,8 @@ export class WorkerSteps implements StepRunner {
     if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
     const restMs = context.timeoutMs - waitedMs;
     const isFull = attempt !== undefined || step.reachedLimit !== null;
-    if (!isFull || directory.workersOf(prefix).count === 0) throw noWorkerError(prefix, restMs);
+    if (!isFull || directory.workersOf(prefix).count === 0)
+      throw noWorkerError(prefix, restMs, directory.unreachedHomes);
     const problem = this.#describeFullWorkers(step);
     if (attempt === undefined) throw unsentError(`not started, ${problem}`, restMs);
     step.isRefused = true;

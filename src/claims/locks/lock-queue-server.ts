@@ -80,7 +80,10 @@ export class LockQueueServer {
       this.#checkLeads(name);
       if (waitedMs === undefined) this.#queues.get(name)?.endReservation(waitId);
       else if (this.#total.waiting < MAX_WAITERS)
-        this.#queueOf(name).reserve({ contender: waitId, member, since: now - Number(waitedMs) }, now);
+        this.#queueOf(name).reserve(
+          { contender: waitId, member, since: now - Number(waitedMs) },
+          now,
+        );
     }
     return {};
   }

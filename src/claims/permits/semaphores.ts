@@ -318,7 +318,15 @@ export class Semaphores {
  * `unavailable` for this node's, and give up a wait to which no node seems to respond.
  */
 function asElapsedWait(error: unknown, { ended }: Operation): unknown {
-  const codes = ["unavailable", "no_leader", "not_leader", "outcome_unknown", "stopped", "fenced", "other_cluster"] as const;
+  const codes = [
+    "unavailable",
+    "no_leader",
+    "not_leader",
+    "outcome_unknown",
+    "stopped",
+    "fenced",
+    "other_cluster",
+  ] as const;
   if (ended?.code !== "timeout" || !HedgerowError.is(error, ...codes)) return error;
   return explainedTimeoutError(ended, error.message, error);
 }

@@ -24,7 +24,10 @@ test.each(["crash", "pause"] as const)(
     for (let calls = 0; ; calls++) {
       const ids = { hold: `${calls}`, waitId: `${calls}`, nextWaitId: `${calls + 1}` };
       const request = { semaphore: "jobs", limit: 1, owner: "ada", waitMs: WAIT_MS, ...ids };
-      const call = core.semaphores.leases.acquire({ ...request, waitedMs: story.now - since }, { timeoutMs: 13_000 });
+      const call = core.semaphores.leases.acquire(
+        { ...request, waitedMs: story.now - since },
+        { timeoutMs: 13_000 },
+      );
       const { error, tookMs } = story.outcome(call);
       if (error === null) break;
       expect(error.code).toBe("not_acquired");
@@ -36,9 +39,12 @@ test.each(["crash", "pause"] as const)(
   },
 );
 
-test.each(["crash", "pause"] as const)("after the leader's %s, the library waits for the next leader", (fault) => {
-  const { story, core } = withoutLeader(fault);
-  const { value, tookMs } = story.outcome(core.semaphores.semaphore("jobs", 1).acquire());
-  expect(value?.held).toBe(true);
-  expect(tookMs).toBeGreaterThan(WAIT_MS);
-});
+test.each(["crash", "pause"] as const)(
+  "after the leader's %s, the library waits for the next leader",
+  (fault) => {
+    const { story, core } = withoutLeader(fault);
+    const { value, tookMs } = story.outcome(core.semaphores.semaphore("jobs", 1).acquire());
+    expect(value?.held).toBe(true);
+    expect(tookMs).toBeGreaterThan(WAIT_MS);
+  },
+);

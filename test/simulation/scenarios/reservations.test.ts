@@ -235,14 +235,23 @@ test.each([
     const holder = story.value(nodes[0].core.locks.lock(name, { leaseMs: 1_000 }).acquire());
     if (knows) reserve();
     const order: string[] = [];
-    void acquire(nodes[2], { waitId: "B", waitMs: LONG_MS, waitedMs: 0 }).then(() => order.push("B"));
+    void acquire(nodes[2], { waitId: "B", waitMs: LONG_MS, waitedMs: 0 }).then(() =>
+      order.push("B"),
+    );
     story.pass(releaseAtMs);
-    queues.serveReserve({ member: nodes[1].address, reservations: [create(LockReservationSchema, { name, waitId: "A" })] });
+    queues.serveReserve({
+      member: nodes[1].address,
+      reservations: [create(LockReservationSchema, { name, waitId: "A" })],
+    });
     reserve();
     story.value(holder.release());
     story.pass(HANDOVER_MS - 100);
     if (order.length > 0) overtaken.push(releaseAtMs);
-    story.until("the waiter has the lock after the reservation's turn", 200, () => order.length > 0);
+    story.until(
+      "the waiter has the lock after the reservation's turn",
+      200,
+      () => order.length > 0,
+    );
   }
   expect(overtaken).toEqual([]);
 });

@@ -717,3 +717,25 @@ test("a node that has left, and whose address then drops all packets, is not rep
   story.value(directory.refresh(owner.address)); // fails by its timeout, between two ticks
   expect(directory.unreachedHomes).toEqual([]);
 });
+
+test("while a worker's home is paused, a step's timeout and that of the call behind it name the home", () => {
+  const story = new HomeStory();
+  const first = story.begin(untilAborted, 0.7 * LEASE_MS);
+  story.cluster.pause(story.home);
+  const errors = Promise.all([first, story.call(0.7 * LEASE_MS)].map((call) => call.catch(String)));
+  const cause = `${story.home.address}, the node of the worker that runs the step of "${story.key}", is silent`;
+  expect(story.value(errors)).toEqual([
+    expect.stringContaining(`not done in time, ${cause}`),
+    expect.stringContaining(`not started in time, ${cause}`),
+  ]);
+});
+
+test("a call that finds no worker, since their only home is paused, names that home", () => {
+  const story = new HomeStory();
+  story.cluster.pause(story.home);
+  story.pass(0.5 * LEASE_MS);
+  expect(story.outcome(story.call(0.2 * LEASE_MS)).error).toMatchObject({
+    code: "unavailable",
+    message: expect.stringContaining(`${story.home.address} is silent`),
+  });
+});

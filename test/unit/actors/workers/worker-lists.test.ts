@@ -1,7 +1,11 @@
 // Two directories, of which one reads the other's list through the wire format.
 import { expect, test } from "bun:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { checkListLimits, type Declaration, serviceNameOf } from "../../../../src/actors/workers/list-limits.ts";
+import {
+  checkListLimits,
+  type Declaration,
+  serviceNameOf,
+} from "../../../../src/actors/workers/list-limits.ts";
 import { WorkerDirectory } from "../../../../src/actors/workers/worker-directory.ts";
 import { type OwnGroup, signatureOf } from "../../../../src/actors/workers/worker-group.ts";
 import { workerTiming } from "../../../../src/actors/workers/worker-timing.ts";
@@ -37,7 +41,9 @@ class TwoNodes {
     return new WorkerDirectory({
       ...{ self, incarnation, leaseMs: LEASE_MS, timing: workerTiming(LEASE_MS) },
       clock: new Machine(this.#scheduler),
-      peers: { unary: (_: string, __: unknown, request: SyncWorkersRequest) => this.#read(request) } as never,
+      peers: {
+        unary: (_: string, __: unknown, request: SyncWorkersRequest) => this.#read(request),
+      } as never,
       stepLeases: { renew: () => undefined } as never,
       members: () => (self === "reader" ? [{ address: "home" } as never] : []),
       ownGroups: () => (self === "home" ? this.groups : []),
@@ -63,7 +69,10 @@ class TwoNodes {
     const request = create(SyncWorkersRequestSchema, { ...given, own: undefined });
     if (this.isMixed) request.keepsHandlers = false;
     const init = await this.home.route.handle(request, { timeoutMs: LEASE_MS });
-    const bytes = toBinary(SyncWorkersResponseSchema, create(SyncWorkersResponseSchema, init as never));
+    const bytes = toBinary(
+      SyncWorkersResponseSchema,
+      create(SyncWorkersResponseSchema, init as never),
+    );
     this.bytes += bytes.length;
     const response = fromBinary(SyncWorkersResponseSchema, bytes);
     if (this.isMixed) for (const group of response.groups) group.number = 0;
@@ -120,7 +129,10 @@ test.each([
   ["a prefix without a scope", serviceNameOf(null, ["z/", "wide/"]), '"wide/"'],
 ])("the differing workers of %s have 512 KiB, and equal workers count once", (_, service, name) => {
   const attached: Declaration[] = [];
-  expect(fill(attached, service)).toMatchObject({ code: "too_large", message: expect.stringContaining(name) });
+  expect(fill(attached, service)).toMatchObject({
+    code: "too_large",
+    message: expect.stringContaining(name),
+  });
   expect(attached).toHaveLength(42);
   expect(() => checkListLimits(attached[0] as Declaration, attached)).not.toThrow();
 });
@@ -130,5 +142,7 @@ test("many large services fill less than a call between nodes, and leave capacit
   const errors = Array.from({ length: 12 }, (_, i) => fill(attached, `service ${i}`));
   expect(errors.at(-1)).toMatchObject({ code: "overloaded" });
   expect(attached.length * 12).toBeLessThanOrEqual(3 * 1024);
-  expect(() => checkListLimits({ service: "shop", signature: "x".repeat(4_000) }, attached)).not.toThrow();
+  expect(() =>
+    checkListLimits({ service: "shop", signature: "x".repeat(4_000) }, attached),
+  ).not.toThrow();
 });

@@ -47,7 +47,13 @@ function kit() {
     self: "10.0.0.1:1",
   });
   const enter = (contender: string, name = "jobs", waitedMs = 0) =>
-    lines.serveAwait({ name, contender, member: "10.0.0.2:1", waitedMs: BigInt(waitedMs), callersBehind: 0 }).ahead;
+    lines.serveAwait({
+      name,
+      contender,
+      member: "10.0.0.2:1",
+      waitedMs: BigInt(waitedMs),
+      callersBehind: 0,
+    }).ahead;
   const leave = (contender: string, token = 0n, name = "jobs") =>
     lines.serveLeave({ name, contender, token, member: "10.0.0.3:1" });
   const released = (token: bigint, told = "", name = "jobs") =>

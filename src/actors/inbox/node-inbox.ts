@@ -20,7 +20,7 @@ import { type RunTarget, KeyRunner } from "./key-runner.ts";
 import { type KeyRequest, type NamedKeys, SILENCE_MS } from "./named-keys.ts";
 import type { CallRequest, QueuedAttempts } from "./queued-attempts.ts";
 
-/** Milliseconds between the checks whether this node should drain. They need no I/O. */
+/** Milliseconds between the checks whether this node should drain, and still has its probes. They need no I/O. */
 const CHECK_EVERY_MS = 1_000;
 /** Milliseconds for which a queued call waits for its key's turn. The key's next run waits again. */
 const TURN_TIMEOUT_MS = 15_000;
@@ -51,7 +51,7 @@ export class NodeInbox {
     this.#warner = new RateLimitedWarner(runtime.clock, logger);
     const signal = options.shutdown;
     this.#runner = new KeyRunner({ ...this.#shared, signal, target: this.#ownKeys() });
-    attempts.resting.onCauseGone = (prefix) => this.#runner.requestSweep(prefix);
+    attempts.resting.onSweepNeeded = (prefix) => this.#runner.requestSweep(prefix);
   }
 
   /** Handlers for requests from other nodes. A node without an inbox owns no key that has queued calls. */
@@ -129,7 +129,7 @@ export class NodeInbox {
   }
 
   readonly #check = (): void => {
-    const { runtime, prefixes, owners, shutdown, self } = this.options;
+    const { runtime, prefixes, owners, attempts, shutdown, self } = this.options;
     const { clock } = runtime;
     const hasActors = !shutdown.aborted && prefixes.all().length > 0;
     this.#nextCheck?.cancel();
@@ -142,6 +142,7 @@ export class NodeInbox {
       this.#follow(addresses.includes(self) ? address : null);
     });
     this.#drainer?.checkOwners(addresses);
+    attempts.resting.dropLostProbes((key) => owners.messages.owned(key) !== null);
   };
 
   #setDraining(shouldDrain: boolean): void {

@@ -12,7 +12,7 @@ const KIND_BITS = 0b11;
 const PROBES = 3;
 /** Maximum milliseconds between two attempts of a probe. */
 export const PROBE_EVERY_MS = 2_000;
-/** A probe that has not been refused for this long has run, moved or been discarded, and another call may replace it. */
+/** A probe that has not been refused for this long has run or been discarded, and another call must replace it. */
 const PROBE_KEPT_MS = 3 * PROBE_EVERY_MS;
 /** A sweep tries this many calls of a refused cause, and ever fewer of the later ones: about 150 of 100,000. */
 const TRIED_PER_SWEEP = 16;
@@ -52,8 +52,8 @@ interface Cause {
 
 /** Decides which resting calls an owner tries. Its memory does not grow with their number. */
 export class RestingCalls {
-  /** Called when a prefix's resting calls may be able to run, and a sweep must name them. */
-  onCauseGone: (prefix: string) => void = () => {};
+  /** Called when a sweep must name a prefix's resting calls: they may be able to run, or a cause has lost its probes. */
+  onSweepNeeded: (prefix: string) => void = () => {};
   readonly #byPrefix = new Map<string, Map<number, Cause>>();
 
   constructor(private readonly runtime: Pick<Runtime, "clock" | "random">) {}
@@ -84,16 +84,30 @@ export class RestingCalls {
     const { probes, usedAt: now } = cause;
     cause.state = "refused";
     cause.refusedBy = by;
-    for (const [probe, at] of probes) if (now - at > PROBE_KEPT_MS) probes.delete(probe);
     if (probes.size < PROBES || probes.has(key)) probes.set(key, now);
     return probes.has(key);
+  }
+
+  /**
+   * Call it every second. Drops the probes that are no longer tried here. If a cause has none left, a sweep must find new
+   * ones, or nothing would notice the change that its other calls wait for.
+   */
+  dropLostProbes(ownsKey: (key: string) => boolean): void {
+    const now = this.runtime.clock.now();
+    for (const [prefix, causes] of this.#byPrefix)
+      for (const { probes } of causes.values())
+        for (const [key, refusedAt] of probes) {
+          if (now - refusedAt <= PROBE_KEPT_MS && ownsKey(key)) continue;
+          probes.delete(key);
+          if (probes.size === 0) this.onSweepNeeded(prefix);
+        }
   }
 
   /** Records that a call that rested for this cause has reached its handler. */
   onAccepted(prefix: string, hash: number): void {
     if (hash === 0 || this.#get(prefix, hash).state === "accepted") return;
     this.#end(prefix, hash, "accepted");
-    this.onCauseGone(prefix);
+    this.onSweepNeeded(prefix);
   }
 
   /**
@@ -105,7 +119,7 @@ export class RestingCalls {
     if (hash === 0) return;
     const { state, refusedBy } = this.#get(prefix, hash);
     this.#end(prefix, hash, "outdated");
-    if (by === "actor" && refusedBy !== "actor" && state !== "outdated") this.onCauseGone(prefix);
+    if (by === "actor" && refusedBy !== "actor" && state !== "outdated") this.onSweepNeeded(prefix);
   }
 
   #end(prefix: string, hash: number, state: "outdated" | "accepted"): void {

@@ -68,6 +68,7 @@ export class InboxTwin {
   readonly #commits: string[][] = [];
   readonly #stop = new AbortController();
   readonly #links: DrainerLink[] = [];
+  readonly #restingCalls: RestingCalls[] = [];
   readonly #owners: number;
 
   constructor(private readonly options: TwinOptions = {}) {
@@ -101,9 +102,10 @@ export class InboxTwin {
           run: (key) => this.#attempt(key, resting),
         },
       });
-      resting.onCauseGone = (prefix) => runner.requestSweep(prefix);
+      resting.onSweepNeeded = (prefix) => runner.requestSweep(prefix);
       const take = (_: string, request: KeyRequest) => this.#take(owner, request);
       this.runners.push(runner);
+      this.#restingCalls.push(resting);
       this.#links.push(new DrainerLink({ ...shared, self: `${owner}`, runner, take }, "0"));
     }
     atEnd(() => this.stop());
@@ -123,8 +125,10 @@ export class InboxTwin {
     await new Promise(setImmediate);
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       this.clock.pass(TICK_MS);
-      if (this.clock.now() % 1_000 === 0 && !this.#stop.signal.aborted)
+      if (this.clock.now() % 1_000 === 0 && !this.#stop.signal.aborted) {
         this.drainer.checkOwners(Array.from({ length: this.#owners }, (_, n) => `${n}`));
+        for (const resting of this.#restingCalls) resting.dropLostProbes(() => true);
+      }
       await new Promise(setImmediate);
     }
   }

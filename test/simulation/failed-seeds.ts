@@ -26,6 +26,7 @@ export const FAILED_SEEDS = {
   topicHandOvers: [],
   topicRestarts: [],
   topics: [],
+  workerBacklogs: [],
   workerLedgers: [],
   workerRollouts: [87],
   workerSteps: [1640710248, 809111052],

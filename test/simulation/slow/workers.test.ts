@@ -6,6 +6,7 @@ import { cleanRun, testSeeds } from "../seeds.ts";
 import { runLedgerSeedOnWorkers } from "../states/ledger-seed.ts";
 import { runTroubleSeedOnWorkers } from "../states/trouble-seed.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { runBacklogSeed } from "../workers/backlog-seed.ts";
 import * as brokenInbox from "../workers/broken-inbox-rules.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { WORKER_FAULT_KINDS } from "../workers/faults.ts";
@@ -21,6 +22,7 @@ const steps = (seed: number) => runWorkerSeed(seed).violations;
 const shortSteps = (seed: number) => runWorkerSeed(seed, SHORT_MS).violations;
 const rollouts = (seed: number) => runRolloutSeed(seed).violations;
 const troubles = (seed: number) => runTroubleSeedOnWorkers(seed).violations;
+const backlogs = (seed: number) => runBacklogSeed(seed).violations;
 const ledgers = (seed: number) => runLedgerSeedOnWorkers(seed).violations;
 
 testSeeds(
@@ -46,6 +48,12 @@ testSeeds(
   "workerTroubles",
   { short: 3, long: 60 },
   troubles,
+);
+testSeeds(
+  "a backlog of queued calls runs as soon as its service has all methods",
+  "workerBacklogs",
+  { short: 1, long: 120 },
+  backlogs,
 );
 
 test("equal seeds with workers give equal histories", () => {
@@ -187,6 +195,7 @@ test.each([
     [/^51 charged/],
   ],
   ["no crash decides", broken.hideLoneCrashes, troubles, 1, [/^51 not stopped/]],
+  ["a probe wakes no resting calls", brokenInbox.wakeNoRestingCalls, backlogs, 8, [/^51 stalled/]],
 ])(
   "control of queued calls: if %s, the checkers find it",
   (_, breakRule, violationsOf, seed, expected) => {

@@ -22,7 +22,7 @@ export const PLANNED_FAILURE = "a planned failure";
 const ALARM_TIMEOUT_MS = 3_000;
 const ALARM_VERBS: readonly StepVerb[] = ["set", "set", "set", "write", "delete", "throw"];
 /** Milliseconds of a handler that hangs. They outlast the timeout of a queued call. */
-export const HANG_MS = 32_000;
+const HANG_MS = 32_000;
 /** No step takes longer from the owner's reading of its clock to the handler, or back: two pauses and a commit. */
 const LONGEST_STEP_MS = 35_000;
 
@@ -53,6 +53,7 @@ export class LoggingHandlers {
   /** "settling": handlers take no time, and an alarm sets no further one. */
   phase: "random" | "settling" = "random";
   readonly #runs: { readonly run: StepRun; readonly owner: SimulatedNode }[] = [];
+  readonly #hanging = new Set<Host>();
   readonly #prng: Prng;
 
   constructor(private readonly cluster: Pick<SkewedCluster, "prng" | "scheduler" | "setBackMs">) {
@@ -66,6 +67,11 @@ export class LoggingHandlers {
       const setBackMs = this.cluster.setBackMs(owner, at - LONGEST_STEP_MS, at + LONGEST_STEP_MS);
       return { ...run, setBackMs };
     });
+  }
+
+  /** Whether a handler still hangs in a living process, where it holds up its key's other steps. */
+  get isHanging(): boolean {
+    return this.#hanging.values().some(({ machine }) => machine.alive);
   }
 
   /** `host` is called at each step. */
@@ -97,13 +103,14 @@ export class LoggingHandlers {
   }
 
   async #run(
-    { node, machine, crash }: Host,
+    host: Host,
     state: State,
     step: KeyStep<null>,
     verb: StepVerb,
     message?: string,
     trouble?: Trouble,
   ): Promise<string> {
+    const { node, machine, crash } = host;
     const prng = this.#prng;
     const id = `run-${this.#runs.length}`;
     const delayMs = prng.pick([0, prng.int(500), prng.int(2_000), prng.int(12_000)]);
@@ -116,7 +123,11 @@ export class LoggingHandlers {
     if (verb === "delete") step.delete();
     if (this.phase === "random" && prng.chance(0.5)) await sleep(machine, workMsOf(prng));
     if (trouble === "crash") crash?.();
-    if (trouble === "crash" || trouble === "hang") await sleep(machine, HANG_MS);
+    if (trouble === "crash" || trouble === "hang") {
+      this.#hanging.add(host);
+      await sleep(machine, HANG_MS);
+      this.#hanging.delete(host);
+    }
     if (verb === "reject") throw new Rejected(REJECTION_CODE, id);
     if (verb === "throw") throw new Error(PLANNED_FAILURE);
     return id;

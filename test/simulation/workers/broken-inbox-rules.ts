@@ -5,6 +5,7 @@ import { DONE } from "../../../src/actors/inbox/call-rules.ts";
 import { PrefixSweeper } from "../../../src/actors/inbox/prefix-sweeper.ts";
 import { KeyRunner } from "../../../src/actors/inbox/key-runner.ts";
 import { QueuedAttempts } from "../../../src/actors/inbox/queued-attempts.ts";
+import { RestingCalls } from "../../../src/actors/inbox/resting-calls.ts";
 import type { StoredKeys } from "../../../src/actors/steps/stored-keys.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import type { Runtime } from "../../../src/runtime/runtime.ts";
@@ -113,4 +114,12 @@ export function keepBegunAttempts(): Disposable {
     const unended = Math.max(progress.unended, this.progress.unended);
     return write.call(this, { ...progress, unended });
   });
+}
+
+/** A probe that reaches its handler wakes no resting calls, neither at once nor when it is missed. */
+export function wakeNoRestingCalls(): Disposable {
+  const spies = new DisposableStack();
+  spies.use(spyOn(RestingCalls.prototype, "onAccepted").mockReturnValue());
+  spies.use(spyOn(RestingCalls.prototype, "dropLostProbes").mockReturnValue());
+  return spies;
 }

@@ -173,7 +173,9 @@ class WorkerWorld {
   recover(): string[] {
     this.cluster.heal();
     this.handlers.phase = "settling";
-    return new StallChecker(this.cluster, this.leftovers).drain(RECOVERY_MS);
+    const stalled = new StallChecker(this.cluster, this.leftovers).drain(RECOVERY_MS);
+    this.cluster.scheduler.runUntilDone(Infinity, () => !this.handlers.isHanging);
+    return stalled;
   }
 
   /** The log of handlers needs the time of day of each step's owner. */

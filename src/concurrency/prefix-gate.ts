@@ -18,6 +18,8 @@ export class PrefixAdmission implements Disposable {
   /** `count` gets each change of the call's bytes, and whether the call has ended. */
   constructor(
     readonly since: number,
+    /** The share of bytes. */
+    readonly share: Pick<Share, "isOverdrawn">,
     private readonly count: (bytes: number, hasEnded: boolean) => void,
   ) {}
 
@@ -71,7 +73,7 @@ export class PrefixGate {
     if (!calls.mayTake(1))
       throw this.#overloadedError(call, admissions, "raise maxCalls (--max-calls)");
     if (!bytes.mayTake(call.bytes)) throw this.#overloadedError(call, admissions, this.bytesFix);
-    const admission = new PrefixAdmission(this.clock.now(), (change, hasEnded) => {
+    const admission = new PrefixAdmission(this.clock.now(), bytes, (change, hasEnded) => {
       bytes.add(change);
       if (!hasEnded) return;
       calls.add(-1);

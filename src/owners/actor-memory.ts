@@ -32,7 +32,7 @@ export interface PrefixSteps {
 
 /** The memory that actors may take on this node, and its division among services. "Memory" in actors/DESIGN.md has the rules. */
 export class ActorMemory {
-  /** Names the service of a state prefix. Only a node with workers serves several. */
+  /** Names the service of a state prefix. Empty if the prefix has no workers, as on a node that serves a single service. */
   serviceOf: (prefix: string) => string = () => "";
   /** Maximum messages of all services at this owner. A single service needs no such limit. */
   maxMessages = Infinity;

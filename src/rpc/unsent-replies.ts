@@ -177,8 +177,7 @@ export class UnsentReplies {
     if (isWithin(totalBytes, this.#unsent, bytes) && isWithin(connectionBytes, unsent, bytes)) {
       return;
     }
-    const message = `the call succeeded, but its reply of ${bytes} bytes was dropped: read the waiting replies`;
-    throw new HedgerowError("outcome_unknown", message);
+    throw droppedReplyError(bytes);
   }
 
   #fits(connection: ClientConnection, bytes: number): boolean {
@@ -250,6 +249,11 @@ function isWithin(limit: number, used: number, bytes: number): boolean {
   return used === 0 || used + bytes <= limit;
 }
 
+export function droppedReplyError(bytes: number): HedgerowError {
+  const message = `the call succeeded, but its reply of ${bytes} bytes was dropped: read the waiting replies`;
+  return new HedgerowError("outcome_unknown", message);
+}
+
 function unreadRepliesError(): HedgerowError {
   const message = "too many bytes of replies wait to be read: read them, then try again";
   return new HedgerowError("overloaded", message);
@@ -263,6 +267,7 @@ export class ReplyReservation {
   #connection: ClientConnection | null = null;
   #released = false;
   #cutBody = () => {};
+  #kept: Disposable | null = null;
 
   /** `connectionOf` is called at first use. `onCut` aborts the reply or its connection. */
   constructor(
@@ -307,10 +312,17 @@ export class ReplyReservation {
     if (!this.#released) this.all.settle(this, bytes);
   }
 
+  /** Disposes `resource` at the release of the reply. */
+  keep(resource: Disposable): void {
+    if (this.#released) resource[Symbol.dispose]();
+    else this.#kept = resource;
+  }
+
   /** Releases the memory, after the reply was sent or the caller has left. Idempotent. */
   release(): void {
     if (this.#released) return;
     this.#released = true;
+    this.#kept?.[Symbol.dispose]();
     if (this.#connection !== null) this.all.release(this);
   }
 

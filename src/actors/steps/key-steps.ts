@@ -122,7 +122,12 @@ export class KeySteps {
       outages,
       names: new AttemptNames(runner),
     };
-    this.#slots = new AlarmSlots(clock, runner, () => log.statePrefixes.all());
+    this.#slots = new AlarmSlots(
+      clock,
+      runner,
+      () => log.statePrefixes.all(),
+      (prefix) => owners.messages.memory.serviceOf(prefix),
+    );
     owners.messages.explainWait = (key) => this.#slots.explainWait(key);
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });

@@ -1,9 +1,10 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { PrefixGate } from "../../concurrency/prefix-gate.ts";
+import { type PrefixAdmission, PrefixGate } from "../../concurrency/prefix-gate.ts";
 import type { ClientParts } from "../../node/client-parts.ts";
 import { passedCallers } from "../../owners/callers.ts";
 import { CLIENT_METHODS } from "../../rpc/client-services.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
+import { droppedReplyError, type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { bytesOfCall } from "../memory/call-meters.ts";
 
@@ -45,9 +46,23 @@ export function prefixShares(
       const service = parts.workers?.serviceOf(prefix) ?? "";
       const depth = passedCallers(callers, call.headers) === "" ? 0 : 1;
       const bytes = bytesOfCall(key.length + (data?.length ?? 0));
-      using _ = gate.enter({ service, prefix, depth, bytes, timeoutMs: call.timeoutMs });
-      return await route.handle(request, call);
+      using admission = gate.enter({ service, prefix, depth, bytes, timeoutMs: call.timeoutMs });
+      const response = await route.handle(request, call);
+      const replyBytes = (response as Pick<KeyRequest, "data">).data?.length ?? 0;
+      if (replyBytes >= SMALL_BYTES && call.reply) countUnread(admission, call.reply, replyBytes);
+      return response;
     };
     return { ...route, handle };
   };
+}
+
+/**
+ * Counts a reply in its service's share until the client has read it. Throws `outcome_unknown` far beyond that share, or the
+ * service would fill the limit of unread replies, at which the node refuses the calls of all services.
+ */
+function countUnread(admission: PrefixAdmission, reply: ReplyReservation, bytes: number): void {
+  if (admission.share.isOverdrawn) throw droppedReplyError(bytes);
+  admission.resize(bytesOfCall(0) + bytes);
+  admission.retain();
+  reply.keep(admission);
 }

@@ -17,8 +17,8 @@ const MIB = 1024 * 1024;
 const BUDGET_BYTES = 16 * MIB;
 const CONTAINER_BYTES = 128 * MIB;
 const STATE_BYTES = 60_000;
-/** A node holds a state three times, within 30 % of its budget. */
-const MAX_STATES = (0.3 * BUDGET_BYTES) / (3 * STATE_BYTES);
+/** A node holds a state three times, within 30 % of its budget, of which a service gets five sixths. */
+const MAX_STATES = ((5 / 6) * 0.3 * BUDGET_BYTES) / (3 * STATE_BYTES);
 const GREEDY = Array.from({ length: 20 }, (_, i) => `greedy${i}/`);
 const HANDLER_MS = 1_000;
 const PATIENT = { timeoutMs: 120_000 };

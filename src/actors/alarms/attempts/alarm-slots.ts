@@ -19,6 +19,8 @@ const FIRST_SLOT_SHARE = 15 / 16;
  * 224 slots, a single prefix gets 192.
  */
 const HELD_PER_FREE = 6;
+/** The same for all prefixes of a service together, on a node that serves several. */
+const SERVICE_PER_FREE = 12;
 /** Share of the slots of a prefix, and of a name, that retries may take. First attempts keep the rest, however many alarms fail slowly. */
 const RETRY_SHARE = 3 / 4;
 /**
@@ -69,6 +71,7 @@ export class AlarmSlots {
   /** The part of `#slots` that retries hold. */
   readonly #retries = new Counts();
   readonly #bytesByPrefix = new Counts();
+  readonly #slotsByService = new Counts();
   #held = 0;
   #bytes = 0;
   /** The spare slots that `#tryTakeSpare` has handed out, each named "DEPTH PREFIX". */
@@ -85,12 +88,16 @@ export class AlarmSlots {
     private readonly clock: Clock,
     private readonly runner: StepRunner,
     private readonly statePrefixes: () => readonly string[],
+    /** See `ActorMemory.serviceOf`. */
+    private readonly serviceOf: (prefix: string) => string = () => "",
   ) {}
 
   /** A slot, until it is disposed; null if none is free. `bytes` is the size of the attempt's state and message. */
   tryTake(prefix: string, isRetry = false, bytes = 0, name?: string): Disposable | null {
     if (!this.hasFreeSlot(prefix, isRetry, name)) return null;
+    const service = this.serviceOf(prefixOf(prefix));
     const count = (change: 1 | -1) => {
+      if (service !== "") this.#slotsByService.add(service, change);
       for (const each of name === undefined ? [prefix] : [prefix, nameIn(prefix, name)]) {
         this.#slots.add(each, change);
         if (isRetry) this.#retries.add(each, change);
@@ -119,6 +126,8 @@ export class AlarmSlots {
     const held = this.#slots.of(prefix);
     const free = this.#sharedLimit(held === 0) - this.#held;
     if (held >= HELD_PER_FREE * free) return "node";
+    const ofService = this.#slotsByService.of(this.serviceOf(prefixOf(prefix)));
+    if (held > 0 && ofService >= SERVICE_PER_FREE * free) return "node";
     if (!isWithinShare(this.#bytesByPrefix.of(prefix), this.#bytes, MAX_BYTES)) return "node";
     const isReached = (each: string, limit: number) =>
       this.#slots.of(each) >= limit ||

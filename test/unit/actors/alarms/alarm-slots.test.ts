@@ -21,6 +21,19 @@ test("when hung prefixes hold all slots, each further prefix still gets one", ()
   expect([takeAll("d/").length, takeAll("e/").length]).toEqual([0, 1]);
 });
 
+test("a service with 20 hung prefixes leaves another service the slots of a whole worker", () => {
+  const runner = {
+    maxConcurrentSteps: 5_120,
+    maxConcurrentAlarms: () => 2_304,
+  } as unknown as StepRunner;
+  const serviceOf = (prefix: string) => prefix.replace(/\d+/, "");
+  const slots = new AlarmSlots(systemRuntime().clock, runner, SEVERAL, serviceOf);
+  const takeAll = (prefix: string) =>
+    Array.from({ length: 2_304 }, () => slots.tryTake(prefix)).filter((slot) => slot !== null);
+  for (let i = 0; i < 20; i++) takeAll(`greedy${i}/`);
+  expect(takeAll("neighbor/").length).toBeGreaterThan(192);
+});
+
 test.each([
   [1, 1],
   [2, 2],

@@ -1,6 +1,7 @@
 // Reads and prints the view of running steps, for `actor show`, `status`, `alarms` and `doctor`.
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
+import { SILENT_FIX } from "../../actors/admin/step-problems.ts";
 import { HedgerowError } from "../../errors.ts";
 import {
   type ListRunningStepsRequestSchema,
@@ -14,7 +15,7 @@ import type { HedgerowClient } from "../client.ts";
 import { keyText, table } from "../output.ts";
 
 /** Longer than the node waits for its peers. */
-const CALL = { timeoutMs: 5_000 };
+const CALL = { timeoutMs: 4_000 };
 /** Milliseconds after which a list of all steps shows one. Younger ones have ended before anyone reads it. */
 const NOTABLE_MS = 1_000;
 
@@ -26,21 +27,32 @@ const STAGE_TEXTS: Readonly<Record<string, string>> = {
   database: "waits for the database",
 };
 
-/** A failure becomes a problem of the view, so it does not hide the command's other output. */
+/**
+ * A failure becomes a problem of the view, so it does not hide the command's other output. A node responds from its
+ * memory, so after a timeout `onSilent` is called, while the command's other calls may wait on.
+ */
 export async function readRunningSteps(
   client: Pick<HedgerowClient, "listRunningSteps">,
   request: MessageInitShape<typeof ListRunningStepsRequestSchema> = {},
+  onSilent: () => void = () => {},
 ): Promise<ListRunningStepsResponse> {
   try {
     return await client.listRunningSteps(request, CALL);
   } catch (error) {
     if (!HedgerowError.is(error) || error.code === "canceled") throw error;
+    if (error.code === "timeout") onSilent();
     // A node of 0.11.0 lacks the method, and refuses it to a scope.
     const isOlder = isUnknownMethod(error) || error.code === "forbidden";
     const problem = { problem: "cannot list the running steps", fix: error.message };
     const problems = isOlder ? [] : [{ ...problem, isWarning: true }];
     return create(ListRunningStepsResponseSchema, { problems });
   }
+}
+
+/** The warning that the called node is silent. A balancer before it hides its name. */
+export function silentServerWarning(servers: readonly string[]): string {
+  const problem = `the node at ${servers.join(" or ")} is silent`;
+  return `warning: ${problem}: ${SILENT_FIX}; meanwhile, give --server another node\n`;
 }
 
 /** Addresses of the nodes that may still run, but do not respond. */

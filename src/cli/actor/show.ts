@@ -22,6 +22,7 @@ import {
   problemText,
   readRunningSteps,
   silentNodesOf,
+  silentServerWarning,
   stepJson,
   stepsTable,
 } from "./running-steps.ts";
@@ -36,7 +37,9 @@ export default command({
       // Only the cluster's view has the silent nodes that have dropped out of the member list.
       const seen = await Promise.all([
         client.getActor({ key }),
-        readRunningSteps(client, { prefix: key, limit: 1 }),
+        readRunningSteps(client, { prefix: key, limit: 1 }, () =>
+          context.stderr.write(silentServerWarning(config.server)),
+        ),
       ]);
       return [seen, await readFirstCalls(hints, key)] as const;
     });

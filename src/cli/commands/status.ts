@@ -6,6 +6,7 @@ import {
   problemJson,
   readRunningSteps,
   silentNodesOf,
+  silentServerWarning,
   stepJson,
   stepsTable,
 } from "../actor/running-steps.ts";
@@ -34,7 +35,9 @@ export default command({
     const [status, view] = await withClient(context, config, (client) =>
       Promise.all([
         client.status({ askReadiness: true, askProcesses: true }),
-        readRunningSteps(client),
+        readRunningSteps(client, {}, () =>
+          context.stderr.write(silentServerWarning(config.server)),
+        ),
       ]),
     );
     const {

@@ -1,4 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { SILENT_FIX } from "../../actors/admin/step-problems.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { StatusRequestSchema, StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { parseTokenList } from "../../http/access/tokens.ts";
@@ -43,6 +44,11 @@ export class AskedNode {
     return this.#failure?.code === "unavailable" && this.#failure.retryDelayMs !== undefined;
   }
 
+  /** Whether the last server has neither responded nor refused the connection, as a paused node. */
+  get isSilent(): boolean {
+    return this.#failure?.code === "timeout";
+  }
+
   /** Returns null if no server responds with a status. Throws `unauthenticated`. */
   async readStatus(
     timeoutMs: number,
@@ -69,6 +75,13 @@ export class AskedNode {
     const failure = this.#failure;
     if (failure === null) return [];
     if (this.isWaiting) return [failedBy("nodes", failure)];
+    if (this.isSilent) {
+      const problem = `no node was checked, since the node at ${this.choice.server.at(-1)} is silent`;
+      const other = this.isLocal
+        ? "if another program has that port, choose another --http-addr"
+        : "if no node has that address, check --server or HEDGEROW_SERVER";
+      return [failed("nodes", problem, `${SILENT_FIX}; ${other}`)];
+    }
     if (this.#isNamed)
       return [
         failed(

@@ -158,7 +158,7 @@ function checkHedgePeers(responses: readonly NodeResponse[]): Finding[] {
 }
 
 function checkReleases(nodes: readonly NodeReport[]): Finding {
-  const reporting = nodes.filter(({ condition, error }) => condition !== undefined || error !== "");
+  const reporting = nodes.filter(({ condition }) => condition !== undefined);
   const releases = Map.groupBy(reporting, ({ condition }) => condition?.release || "unknown");
   const views = [...releases].map(([release, running]) => `${release} at ${addressesOf(running)}`);
   if ([...releases.keys()].some(isUnsupported))

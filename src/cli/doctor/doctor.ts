@@ -108,7 +108,9 @@ export default command({
       ...checkRestoreHold(isHeld, storage.findings),
       passed("time zones", describeZoneRules()),
       ...checkClocks(clock, storage.writtenMs),
-      ...(node.isLocal && !node.isWaiting ? await checkPorts(config, running, clock) : []),
+      ...(node.isLocal && !node.isWaiting && !node.isSilent
+        ? await checkPorts(config, running, clock)
+        : []),
       ...(node.isLocal ? await asking.race(checkPeers(peers, clock)) : []),
       ...(node.isLocal || running === null
         ? []

@@ -229,3 +229,40 @@ test("a step's span names its prefix and method, and each attempt of an alarm ha
     "request > send_to_owner > step plans/ start",
   ]);
 });
+
+test("each attempt of an alarm links to the step that has set it, also after a restart", async () => {
+  const spans = registerSdk();
+  let isBankUp = false;
+  const Plan = actor({
+    prefix: "plans/",
+    initial: {},
+    methods: { start: method((_plan, step) => step.setAlarm(0, "charge")) },
+    alarms: {
+      charge: {
+        firstPauseMs: 1,
+        longestPauseMs: 200,
+        run(_plan, step) {
+          if (!isBankUp) throw new Error("declined");
+          step.setAlarm(0);
+        },
+      },
+    },
+    onAlarm() {},
+  });
+  const store = `sqlite:${await testFolder()}/hedgerow.db`;
+  const options = { ...STALL_PROOF, store, logger: silentLogger, shards: 3, actors: [Plan] };
+  const named = (name: string) => spans().filter((span) => span.name === name);
+  const first = await start({ ...options, address: "127.0.0.1:0", tls: "none" });
+  await inSpan("request", () => first.actor(Plan, "7").with({ timeoutMs: 60_000 }).start());
+  await until("two attempts have failed", () => named("alarm plans/ charge").length >= 2);
+  await first.stop();
+  isBankUp = true;
+  await start({ ...options, address: "127.0.0.1:0", tls: "none" });
+  const next = await until("the next alarm has fired", () => named("alarm plans/")[0]);
+
+  const idOf = (span: ReadableSpan | undefined) => span?.spanContext().spanId ?? "missing";
+  const linksOf = ({ links }: ReadableSpan) => links.map((link) => link.context.spanId);
+  const attempts = named("alarm plans/ charge");
+  expect(attempts.map(linksOf)).toEqual(attempts.map(() => [idOf(named("step plans/ start")[0])]));
+  expect(linksOf(next)).toEqual([idOf(attempts.at(-1))]);
+});

@@ -253,6 +253,15 @@ spec:
             summary: Alarms of {{ $labels.job }} have failed, and messages have started them again.
             description: The owner's log has the keys and errors, in the lines "an alarm has failed".
             runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
+        - alert: HedgerowStepHangs
+          expr: max by (namespace, job, prefix) (hedgerow_hung_step_seconds) > 0
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: A handler of {{ $labels.prefix }} in {{ $labels.job }} runs on after its timeout, and blocks its actor.
+            description: '"hedgerow status" names the key, the method or alarm, and the process to restart.'
+            runbook: docs/operate/runbook.md#a-handler-fails
         - alert: HedgerowStateNearlyFull
           expr: sum by (namespace, job) (increase(hedgerow_large_states_total[30m])) > 0
           labels:

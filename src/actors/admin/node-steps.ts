@@ -127,7 +127,7 @@ export class NodeSteps {
           seconds.set(prefix, Math.max(seconds.get(prefix) ?? 0, (now - since) / 1e3));
     return metrics`
       gauge hedgerow_hung_step_seconds ${by("prefix", Object.fromEntries(seconds))}
-        Age of the oldest handler in this node's processes that goes on after its signal. Absent if the prefix has none.`;
+        Age of the oldest handler that runs on after its signal, if any.`;
   }
 
   #processes(): HandlerProcess[] {

@@ -59,7 +59,7 @@ export class StepMetrics {
       counter hedgerow_steps_total ${steps}
         Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
       histogram hedgerow_step_duration_seconds ${this.durations.samples()}
-        Time of the handlers of this owner's steps, with the wait for a worker, by prefix, kind and method or alarm.
+        Time of handlers by method or alarm, with the wait for a worker.
       counter hedgerow_repeated_calls_total ${this.repeatedCalls}
         Calls with an id that have got the result of an earlier call, without a step.
       counter hedgerow_queued_calls_total ${by("outcome", this.queuedCalls)}

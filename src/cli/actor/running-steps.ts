@@ -68,7 +68,7 @@ export function stepsTable(steps: readonly RunningStep[]): string {
   const rows = steps.map((step) => [
     keyText(step.key),
     `${step.kind.replace("_", " ")} ${step.name}`,
-    step.isAbandoned ? "running after its timeout" : (STAGE_TEXTS[step.stage] ?? step.stage),
+    step.isAbandoned ? "running after its signal" : (STAGE_TEXTS[step.stage] ?? step.stage),
     `${(msOf(step.age) / 1e3).toFixed(1)}s`,
     step.worker || "-",
     `${step.waitingCalls}`,

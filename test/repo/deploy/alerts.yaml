@@ -378,6 +378,20 @@ tests:
           - { labels: '{alertname="HedgerowAlarmsRestart"}', value: 1 }
           - { labels: '{alertname="HedgerowStateNearlyFull"}', value: 1 }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 40m, exp_samples: [] }
+  - name: a handler that outlasts its signal alerts only if it goes on for minutes
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x20" }
+      - {
+          series: 'hedgerow_hung_step_seconds{job="h", instance="a", prefix="orders/"}',
+          values: "_ 600 stale _ _ 30+60x5 stale",
+        }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: [{ labels: '{alertname="HedgerowStepHangs", prefix="orders/"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 12m, exp_samples: [] }
   - name: the hold after a restore alerts once for the cluster, until its release
     interval: 1m
     input_series:

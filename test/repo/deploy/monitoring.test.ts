@@ -51,6 +51,7 @@ test.each([
   "hedgerow_alarms",
   "hedgerow_prefix_workers",
   "hedgerow_steps_total",
+  "hedgerow_step_duration_seconds_bucket",
 ])("the dashboard shows %s", async (metric) => {
   expect(await read("dashboard.json")).toContain(`${metric}{`);
 });

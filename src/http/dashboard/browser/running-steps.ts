@@ -103,7 +103,7 @@ function stepLabel({ kind, name = "" }: RunningStepJson): string {
 }
 
 function stageLabel({ stage, isAbandoned }: RunningStepJson): HTMLElement {
-  if (isAbandoned) return element("span", { class: "state bad" }, "running after its timeout");
+  if (isAbandoned) return element("span", { class: "state bad" }, "running after its signal");
   const tone = stage === "handler" ? "good" : "warn";
   return element("span", { class: `state ${tone}` }, STAGES[stage] ?? stage);
 }

@@ -91,7 +91,7 @@ test("a scope sees only the steps that it may read, and only the processes of th
   for (const id of ["1", "2"]) await startWait("mail", id);
   for (const id of ["10", "1"]) await startWait("stock", id);
   await startWait("shop", "1");
-  const shop = createClient(node.httpUrl ?? "", { token: TOKENS.shop, ...LONG });
+  const shop = createClient({ addresses: node.httpUrl ?? "", token: TOKENS.shop, ...LONG });
   expect(await shop.listRunningSteps({ limit: 2 })).toMatchObject({
     count: 2,
     steps: [
@@ -102,7 +102,7 @@ test("a scope sees only the steps that it may read, and only the processes of th
   expect(await shop.listRunningSteps({ prefix: "mail/" })).toMatchObject({ count: 0, steps: [] });
   expect((await shop.getActor({ key: "stock/1" })).running).toMatchObject([{ worker: "" }]);
 
-  const admin = createClient(node.httpUrl ?? "", { token: TOKENS.admin, ...LONG });
+  const admin = createClient({ addresses: node.httpUrl ?? "", token: TOKENS.admin, ...LONG });
   expect((await admin.listRunningSteps({})).count).toBe(5);
   const refused = admin.listRunningSteps({ limit: 1_001 });
   await expect(refused).rejects.toMatchObject({ code: "invalid_argument" });

@@ -125,3 +125,23 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
   home.process.child.kill("SIGKILL");
   expect(await untilPrinted(["status"], /payments\/ has no worker/)).not.toContain("silent");
 });
+
+test("status names the service behind --on-key whose requests hang, until it restarts", async () => {
+  let requests = 0;
+  const fetch = () => (requests++, new Promise<Response>(() => {}));
+  using service = Bun.serve({ hostname: "127.0.0.1", port: 0, idleTimeout: 0, fetch });
+  const { host, href } = service.url;
+  const flags = ["--shards", "3", "--state-prefix", "payments/", "--on-key", href];
+  const { url, peer } = await serve(await testFolder(), flags);
+  await using client = connect(url, { timeoutMs: 600_000 });
+  const caller = new AbortController();
+  const sent = client.sendToOwner("payments/1", '{"method":"charge"}', { signal: caller.signal });
+  await until("the service has the request", () => requests > 0);
+  caller.abort();
+  await expect(sent).rejects.toMatchObject({ code: "canceled" });
+  const status = async () => (await cli(["status", "--server", url])).stdout;
+  const fix = `restart the service at ${host} beside the node ${peer}`;
+  await until("status has the fix", async () => (await status()).includes(fix));
+  await service.stop(true);
+  await until("the step has ended", async () => !(await status()).includes("payments/1"));
+});

@@ -24,7 +24,7 @@ import { type StepCause, stepKindOf, stepNameOf } from "../steps/step-names.ts";
 
 /** Maximum handlers in one node's report. */
 const MAX_HANDLERS = 1_000;
-/** Share of a process's threads that one function gets even while all are taken. */
+/** Share of a process's threads that each kind of step of a prefix gets even while all are taken. */
 const RESERVE_SHARE = 0.25;
 
 /** What a turn without an open call of its handler waits for. In the stage "handler", other steps keep it back. */
@@ -240,20 +240,20 @@ interface PlacedHandler {
 
 /**
  * Finds the handlers that still wait within their process. No client reports that, so this follows the clients' rules:
- * a key has one handler at a time, and beyond the capacity a function has only its reserve. A waiting handler ends at its signal.
+ * a key has one handler at a time, and beyond the capacity a kind of step has only its reserve. A waiting handler ends at its signal.
  */
 function withThreads({ name, capacity, handlers }: HandlerProcess): PlacedHandler[] {
   const keys = new Set<string>();
-  const threadsByFunction = new Map<string, number>();
+  const threadsByKind = new Map<string, number>();
   return handlers.map((handler) => {
     const { key, prefix, cause, isAbandoned } = handler;
-    const called = `${stepKindOf(cause)} ${cause.alarmName ?? ""} ${prefix}`;
-    const threads = threadsByFunction.get(called) ?? 0;
+    const kind = `${stepKindOf(cause)} ${prefix}`;
+    const threads = threadsByKind.get(kind) ?? 0;
     const isFree = keys.size < capacity || (capacity > 1 && threads < RESERVE_SHARE * capacity);
     const hasThread = isAbandoned || (isFree && !keys.has(key));
     if (hasThread) {
       keys.add(key);
-      threadsByFunction.set(called, threads + 1);
+      threadsByKind.set(kind, threads + 1);
     }
     return { worker: name, handler, hasThread };
   });

@@ -120,6 +120,7 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   methods.spillAppend,
   methods.spillFetch,
   methods.getActor,
+  methods.listRunningSteps,
   methods.changeAlarm,
   methods.eraseActor,
   methods.countQueuedCalls,

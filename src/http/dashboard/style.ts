@@ -46,6 +46,7 @@ td:not(:first-child), th { white-space: nowrap; }
 #attached :is(td, th) { white-space: normal; overflow-wrap: break-word; }
 #attached td:nth-child(2) { overflow-wrap: anywhere; }
 #workers td:is(:first-child, :last-child) { white-space: normal; overflow-wrap: anywhere; }
+#running td:is(:first-child, :nth-child(2), :nth-child(5)) { white-space: normal; overflow-wrap: anywhere; }
 th, dt { font-weight: 400; font-size: 13px; }
 
 /* Frame */
@@ -229,6 +230,9 @@ del { background: var(--bad-tint); color: var(--bad); }
   #attached :is(td, th) { padding: 0; border: 0; }
   #attached tr > :nth-child(2) { grid-area: 1 / 1 / 2 / 4; }
   #attached td:nth-child(2) { font-weight: 600; }
+  #running tr { display: grid; grid-template-columns: 3fr 2fr; column-gap: 8px; padding: 6px 0; }
+  #running tbody tr { border-top: 1px solid var(--line); }
+  #running :is(td, th) { padding: 0; border: 0; white-space: normal; }
   #workers :is(td, th):first-child { min-width: 80px; }
 }
 `;

@@ -93,6 +93,17 @@ test("a handler that outlasts its owner stays listed, and the key's next call wa
   expect(kindsOf(view)).toContain("hung");
 });
 
+test("a queued call is listed with its id and method", () => {
+  const story = new WorkerStory({ hasInbox: true });
+  const { name: worker } = story.addWorker();
+  story.handlers.beforeMessage = hang;
+  const { id } = story.cluster.inbox.queue(KEY, '{"args": [], "method": "pay"}');
+  story.until("the handler begins", 10_000, () => story.handlers.seen.length > 0);
+  expect(viewAt(story, story.follower()).steps).toMatchObject([
+    { key: KEY, kind: "queued_call", name: "pay", id, stage: "handler", worker },
+  ]);
+});
+
 test("beyond the limit, the oldest steps and the longest queues of all owners are listed", () => {
   const story = new ApartStory();
   story.handlers.beforeMessage = hang;

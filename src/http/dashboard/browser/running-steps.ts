@@ -9,11 +9,12 @@ import {
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, type Child, element, keyText, row, show, showText, withAddresses } from "./dom.ts";
 import { Poller } from "./poller.ts";
-import { link } from "./route.ts";
+import { currentView, link } from "./route.ts";
 import { duration } from "./time.ts";
 
 /** Pauses in milliseconds. Each read makes the node ask all members. */
 const EVERY_MS = 2_000;
+const IN_OTHER_VIEWS_MS = 10_000;
 const UNSUPPORTED_MS = 60_000;
 /** Seconds after which the table shows a step. Younger ones have ended before the next read. */
 const NOTABLE_SECONDS = 1;
@@ -52,7 +53,7 @@ export const stepsPoller = new Poller(async () => {
     if (hasCode(error, NOT_SUPPORTED)) return UNSUPPORTED_MS; // a node of 0.11.0
     showText("running-note", reasonOf(error));
   }
-  return EVERY_MS;
+  return ["cluster", "actors"].includes(currentView()) ? EVERY_MS : IN_OTHER_VIEWS_MS;
 });
 
 /** Whether a node was silent at the last read. It may have left the member list, and still have workers. */

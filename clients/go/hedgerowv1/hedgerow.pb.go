@@ -13412,8 +13412,8 @@ type StateHandler struct {
 	MaxConcurrentAlarms *uint32 `protobuf:"varint,5,opt,name=max_concurrent_alarms,json=maxConcurrentAlarms,proto3,oneof" json:"max_concurrent_alarms,omitempty"`
 	// The handler's named alarms. They do not depend on `handles_alarm`.
 	NamedAlarms *NamedAlarmHandlers `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
-	// Number of threads for handlers. The node sends no more queued calls of the prefix at once, and to a worker no more
-	// alarms either. Absent or 0: no limit.
+	// Number of threads for handlers. The node sends no more queued calls of the prefix at once. A worker gets a further step
+	// only while the prefix's messages, alarms or queued calls have less than a quarter of them. Absent or 0: no limit.
 	MaxThreads *uint32 `protobuf:"varint,7,opt,name=max_threads,json=maxThreads,proto3,oneof" json:"max_threads,omitempty"`
 	// The methods of a typed actor. A call goes to a worker that has its method, if there is one. Absent: unknown.
 	Methods       *MethodNames `protobuf:"bytes,8,opt,name=methods,proto3" json:"methods,omitempty"`
@@ -13847,9 +13847,11 @@ type RenewAttachmentRequest struct {
 	// The work that the process offers. Absent: none, as when the process closes.
 	Roles *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
 	// The failures of the process's tasks. Absent: none.
-	TaskFailures  *TaskFailures `protobuf:"bytes,6,opt,name=task_failures,json=taskFailures,proto3" json:"task_failures,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TaskFailures *TaskFailures `protobuf:"bytes,6,opt,name=task_failures,json=taskFailures,proto3" json:"task_failures,omitempty"`
+	// For a worker with `max_threads`: the number of handlers that still run for its earlier attachments. Absent: 0.
+	EarlierHandlers *uint32 `protobuf:"varint,7,opt,name=earlier_handlers,json=earlierHandlers,proto3,oneof" json:"earlier_handlers,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RenewAttachmentRequest) Reset() {
@@ -13922,6 +13924,13 @@ func (x *RenewAttachmentRequest) GetTaskFailures() *TaskFailures {
 		return x.TaskFailures
 	}
 	return nil
+}
+
+func (x *RenewAttachmentRequest) GetEarlierHandlers() uint32 {
+	if x != nil && x.EarlierHandlers != nil {
+		return *x.EarlierHandlers
+	}
+	return 0
 }
 
 // How often the tasks of an attached process have failed. The first three fields count from the start of the attachment,
@@ -17917,7 +17926,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0f_relays_streamsB\x14\n" +
 	"\x12_runs_named_alarmsB\f\n" +
 	"\n" +
-	"_is_worker\"\x8b\x02\n" +
+	"_is_worker\"\xd0\x02\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -17926,7 +17935,9 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12*\n" +
 	"\x06in_use\x18\x04 \x01(\v2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n" +
 	"\x05roles\x18\x05 \x01(\v2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n" +
-	"\rtask_failures\x18\x06 \x01(\v2\x19.hedgerow.v1.TaskFailuresR\ftaskFailures\"\x82\x01\n" +
+	"\rtask_failures\x18\x06 \x01(\v2\x19.hedgerow.v1.TaskFailuresR\ftaskFailures\x12.\n" +
+	"\x10earlier_handlers\x18\a \x01(\rH\x00R\x0fearlierHandlers\x88\x01\x01B\x13\n" +
+	"\x11_earlier_handlers\"\x82\x01\n" +
 	"\fTaskFailures\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n" +
@@ -19054,6 +19065,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[206].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[207].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[209].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[211].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}

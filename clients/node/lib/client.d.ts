@@ -8200,8 +8200,8 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      */
     namedAlarms?: NamedAlarmHandlers | undefined;
     /**
-     * Number of threads for handlers. The node sends no more queued calls of the prefix at once, and to a worker no more
-     * alarms either. Absent or 0: no limit.
+     * Number of threads for handlers. The node sends no more queued calls of the prefix at once. A worker gets a further step
+     * only while the prefix's messages, alarms or queued calls have less than a quarter of them. Absent or 0: no limit.
      *
      * @generated from field: optional uint32 max_threads = 7;
      */
@@ -8421,6 +8421,12 @@ type RenewAttachmentRequest = Message<"hedgerow.v1.RenewAttachmentRequest"> & {
      * @generated from field: hedgerow.v1.TaskFailures task_failures = 6;
      */
     taskFailures?: TaskFailures | undefined;
+    /**
+     * For a worker with `max_threads`: the number of handlers that still run for its earlier attachments. Absent: 0.
+     *
+     * @generated from field: optional uint32 earlier_handlers = 7;
+     */
+    earlierHandlers?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.RenewAttachmentRequest.

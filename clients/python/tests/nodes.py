@@ -131,6 +131,10 @@ class Node:
         self._process.kill()
         self._process.wait()
 
+    def stop(self) -> None:
+        self._process.terminate()
+        self._process.wait()
+
     def pause(self) -> None:
         self._process.send_signal(signal.SIGSTOP)
 

@@ -1,6 +1,7 @@
 """Workers with the eight threads of Django's default, at real nodes."""
 
 import threading
+import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -68,8 +69,9 @@ class Shop:
         until(lambda: len(self.hung) == first + count)
 
     def _hang(self, step: hedgerow.Step) -> None:
-        self.hung.append(step.key)
-        self._gate.wait(LONG)
+        if step.key not in self.hung:  # an interrupted call runs again
+            self.hung.append(step.key)
+            self._gate.wait(LONG)
 
 
 PREFIXES = [f"shop-{number}/" for number in range(8)]
@@ -105,6 +107,22 @@ def test_a_worker_with_eight_hung_calls_gets_no_call_that_an_idle_one_can_take(
     shop.start_worker(homes[idle_home], "idle")
     assert shop.call_many("remind") == {"idle"}
     until(lambda: len(shop.reminded) == 20)
+
+
+def test_after_a_restart_of_its_home_a_worker_with_eight_hung_calls_still_gets_none(tmp_path: Path) -> None:
+    def has_both_workers() -> bool:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{node.url}/metrics") as metrics:
+            return f'hedgerow_prefix_workers{{prefix="{PREFIXES[0]}"}} 2'.encode() in metrics.read()
+
+    with worker_node(tmp_path) as node, ExitStack() as stack:
+        shop = Shop(stack, node, PREFIXES[0])
+        shop.start_worker(node, "stuck")
+        shop.hang_calls(THREADS)
+        node.stop()
+        node.start()
+        shop.start_worker(node, "idle")
+        until(has_both_workers)
+        assert shop.call_many() == {"idle"}
 
 
 def test_if_all_workers_are_full_the_error_has_the_limit_and_each_fix_works(

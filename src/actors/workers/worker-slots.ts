@@ -35,6 +35,8 @@ export function kindOf({ step: { prefix, isAlarm, isQueued } }: SlotRequest): st
 export class WorkerSlots {
   /** The worker's limit of threads, which all its prefixes share; Infinity if it has none. */
   readonly threads: number;
+  /** The handlers that still run for the worker's earlier attachments, as after its home's stop. Their kinds are unknown. */
+  earlierHandlers = 0;
   readonly #byKind = new Counts();
   /** These two count only attempts. */
   readonly #byPrefix = new Counts();
@@ -62,7 +64,7 @@ export class WorkerSlots {
       case null:
         return null;
       case "threads":
-        return `a worker with ${this.threads} threads runs ${this.#steps} handlers`;
+        return `a worker with ${this.threads} threads runs ${this.#steps + this.earlierHandlers} handlers`;
       case "prefix":
         return `a worker runs its limit of ${limit} alarms and queued calls`;
       case "name":
@@ -116,10 +118,13 @@ export class WorkerSlots {
   }
 
   #hasThread(request: SlotRequest): boolean {
-    const { threads } = this;
-    if (this.#steps < threads) return true;
+    const { threads, earlierHandlers } = this;
+    if (this.#steps + earlierHandlers < threads) return true;
     // Programs use a limit of 1 in place of a lock.
-    return threads > 1 && this.#byKind.of(kindOf(request)) < RESERVED_THREAD_SHARE * threads;
+    return (
+      threads > 1 &&
+      this.#byKind.of(kindOf(request)) + earlierHandlers < RESERVED_THREAD_SHARE * threads
+    );
   }
 
   #countThread(request: SlotRequest, change: number): void {

@@ -175,7 +175,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   // worker-scopes.test.ts tries these with the attachments of others.
   renewAttachment: withoutNames(
     [
-      "attachment sequence applied inUse.leaderToken inUse.shardTokens",
+      "attachment sequence applied earlierHandlers inUse.leaderToken inUse.shardTokens",
       within(
         "roles",
         "leads owns hasLeaderTask handlesSend handlesBroadcast handlesKey handlesStream handlesStreamBroadcast",

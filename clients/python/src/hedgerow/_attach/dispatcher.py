@@ -73,6 +73,10 @@ class Dispatcher:
         if call := self._calls.get((attachment, number)):
             call.abort(HedgerowError("canceled", "the sender no longer waits"))
 
+    def count_earlier(self, attachment: Attachment) -> int:
+        """Number of the handlers that still run for other attachments. This one's node knows nothing of their threads."""
+        return sum(call.has_started and call.attachment is not attachment for call in self._calls.values())
+
     def start_announced(self) -> None:
         """Called when the observers have learned of new grants."""
         waiting, self._unannounced = self._unannounced, set()

@@ -251,6 +251,9 @@ class AttachedProcess:
     def task_failures(self) -> pb.TaskFailures:
         return self._tasks.report()
 
+    def earlier_handlers(self, attachment: Attachment) -> int:
+        return self._dispatcher.count_earlier(attachment)
+
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:
         if self._attachment is not None:
             self._owned_notifier.notify(gained, lost, self._attachment.node.shards)

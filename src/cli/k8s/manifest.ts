@@ -1,5 +1,8 @@
 import { usageError } from "../../errors.ts";
+import { prefixesOverlap } from "../../keys/state-prefixes/prefix-checks.ts";
 import { postgres } from "../../store/postgres/adapter.ts";
+import { readUrl } from "../../store/postgres/connection/url.ts";
+import { rolesByPrefix } from "../../store/queue-grants.ts";
 import { command } from "../command.ts";
 import { isTyped } from "../flag.ts";
 import { JSON_FLAG } from "../flags.ts";
@@ -31,6 +34,7 @@ export default command({
     checkWorkers(flags);
     checkMode(flags);
     checkScopes(flags);
+    checkInbox(flags);
     const withLogin = { ...flags, loginFile: null, ...mountedLogin(flags, argv) };
     checkStore(withLogin, argv);
     const config = await configOf(withLogin);
@@ -67,6 +71,16 @@ function checkScopes({ scope, newTokens }: ManifestFlags): void {
   );
 }
 
+/** Throws `invalid_argument` for a prefix of `--inbox` that `--state-prefix` lacks. Without that flag, only the nodes can compare them. */
+function checkInbox({ inbox, statePrefix }: ManifestFlags): void {
+  const unmatched = [...rolesByPrefix(inbox).keys()].find(
+    (prefix) => !statePrefix.some((each) => prefixesOverlap(each, prefix)),
+  );
+  if (unmatched === undefined || statePrefix.length === 0) return;
+  const problem = `--inbox names ${unmatched}, which matches no prefix of --state-prefix ${statePrefix.join(",")}`;
+  throw usageError(`${problem}, so its calls would wait: correct it, or add it to --state-prefix`);
+}
+
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
 function checkMode(flags: ManifestFlags): void {
   const { mode, http, grpc, newTokens, serviceImage, shards, statePrefix } = flags;
@@ -78,6 +92,11 @@ function checkMode(flags: ManifestFlags): void {
     if (!http) return;
     throw usageError(
       `--http does not fit --mode ${mode}, which always has that listener: leave it out`,
+    );
+  }
+  if (flags.image !== IMAGE_TO_EDIT) {
+    throw usageError(
+      "--image does not fit --mode library, whose pods run only your service: give its image as --service-image",
     );
   }
   if (shards !== null) {
@@ -118,6 +137,12 @@ function checkStore(
   if (ofPostgres !== null && storeSecret === null && !postgres.owns(store)) {
     throw usageError(
       `${ofPostgres} is for PostgreSQL: give --store postgres://... or --store-secret NAME, too`,
+    );
+  }
+  const sslmode = rootCert !== null && storeSecret === null ? readUrl(store).sslmode : undefined;
+  if (sslmode === "disable") {
+    throw usageError(
+      "--root-cert does not fit sslmode=disable, with which the pods check no certificate: remove sslmode from --store, or leave the flag out",
     );
   }
 }

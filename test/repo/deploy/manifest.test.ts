@@ -688,6 +688,16 @@ test.each([
   [["--scope", "rw:subs/*", "--new-tokens"], "give a name"],
   [["--scope", "billing=rw:subs/", "--new-tokens"], "end a prefix in /*"],
   [["--scope", "service=rw:subs/*", "--new-tokens"], "already has the key service-token"],
+  [
+    ["--inbox", "hold/=shop", "--state-prefix", "holds/", "--store-secret", "db"],
+    "add it to --state-prefix",
+  ],
+  [
+    ["--inbox", "holds/a/=shop,cart/", "--state-prefix", "holds/,carts/", "--store-secret", "db"],
+    "names cart/,",
+  ],
+  [["--image", "a", "--mode", "library"], "give its image as --service-image"],
+  [["--root-cert", "a.pem", "--store", "postgres://db/a?sslmode=disable"], "remove sslmode"],
   [["--http"], "which always has that listener"],
   [["--grpc", "--mode", "library"], "which has no listener for gRPC"],
   [["--new-tokens", "--mode", "library"], "which has no listener for clients"],

@@ -119,6 +119,7 @@ const KEYS = `
       <button id="reload-keys" type="button">Reload</button>
     </form>
     <div class="rows"><ul id="keys"></ul></div>
+    <div id="new-key" class="tools"></div>
   </section>
   <p class="placeholder">Choose a key to see its value and versions.</p>
   <section class="details" aria-label="Selected key">

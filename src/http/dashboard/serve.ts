@@ -1,3 +1,6 @@
+import * as diffArray from "diff/lib/diff/array.js" with { type: "text" };
+import * as diffBase from "diff/lib/diff/base.js" with { type: "text" };
+import * as diffYield from "diff/lib/util/yield.js" with { type: "text" };
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import type { ClientTokens } from "../access/access.ts";
 import * as actions from "./browser/actions.ts" with { type: "text" };
@@ -11,7 +14,9 @@ import * as api from "./browser/api.ts" with { type: "text" };
 import * as attention from "./browser/attention.ts" with { type: "text" };
 import * as claims from "./browser/claims.ts" with { type: "text" };
 import * as cluster from "./browser/cluster.ts" with { type: "text" };
+import * as compareLists from "./browser/compare-lists.ts" with { type: "text" };
 import * as dev from "./browser/dev.ts" with { type: "text" };
+import * as difference from "./browser/difference.ts" with { type: "text" };
 import * as dom from "./browser/dom.ts" with { type: "text" };
 import * as editedValue from "./browser/edited-value.ts" with { type: "text" };
 import * as firstActors from "./browser/first-actors.ts" with { type: "text" };
@@ -22,8 +27,10 @@ import * as keyDetails from "./browser/key-details.ts" with { type: "text" };
 import * as keyLevel from "./browser/key-level.ts" with { type: "text" };
 import * as keyTree from "./browser/key-tree.ts" with { type: "text" };
 import * as keyOwner from "./browser/key-owner.ts" with { type: "text" };
+import * as lateCauses from "./browser/late-causes.ts" with { type: "text" };
 import * as main from "./browser/main.ts" with { type: "text" };
 import * as messageFailures from "./browser/message-failures.ts" with { type: "text" };
+import * as newKey from "./browser/new-key.ts" with { type: "text" };
 import * as owners from "./browser/owners.ts" with { type: "text" };
 import * as poller from "./browser/poller.ts" with { type: "text" };
 import * as processes from "./browser/processes.ts" with { type: "text" };
@@ -63,7 +70,9 @@ const scripts = {
   attention,
   claims,
   cluster,
+  "compare-lists": compareLists,
   dev,
+  difference,
   dom,
   "edited-value": editedValue,
   "first-actors": firstActors,
@@ -74,8 +83,10 @@ const scripts = {
   "key-level": keyLevel,
   "key-owner": keyOwner,
   "key-tree": keyTree,
+  "late-causes": lateCauses,
   main,
   "message-failures": messageFailures,
+  "new-key": newKey,
   owners,
   poller,
   processes,
@@ -90,11 +101,25 @@ const scripts = {
   workers,
 };
 
+/** The files of packages that the scripts need, by their specifiers. */
+const packageFiles = {
+  "diff/lib/diff/array.js": diffArray,
+  "diff/lib/diff/base.js": diffBase,
+  "diff/lib/util/yield.js": diffYield,
+};
+
 /** Files of the page by path. The scripts are imported as text, although the compiler sees them as modules. */
 const FILES = new Map([["/dashboard/style.css", STYLE]]);
 for (const [name, script] of Object.entries<unknown>(scripts)) {
-  const { default: source } = script as { readonly default: string };
+  // A browser finds a package only by a path.
+  const source = textOf(script).replaceAll('from "diff/', 'from "./diff/');
   FILES.set(`/dashboard/${name}.ts`, transpiler.transformSync(source));
+}
+for (const [path, file] of Object.entries<unknown>(packageFiles))
+  FILES.set(`/dashboard/${path}`, transpiler.transformSync(textOf(file)));
+
+function textOf(module: unknown): string {
+  return (module as { readonly default: string }).default;
 }
 
 /** The page at `/`, one of its files, or its access; null for another path. `isDev`: `hedgerow dev` started the node. */

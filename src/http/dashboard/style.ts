@@ -171,6 +171,7 @@ dialog .alarm-form .tools { margin: 0 0 6px; }
 #confirm-details fieldset > label + input { margin-top: 0; }
 
 /* Keys */
+#new-key:empty { display: none; }
 #keys ul { margin-left: 14px; padding-left: 4px; border-left: 1px solid var(--line); }
 #keys ul ul ul ul ul ul ul { margin: 0; padding: 0; border: 0; }
 #keys a { display: flex; justify-content: space-between; align-items: baseline; gap: 12px; padding-left: 28px; }
@@ -183,7 +184,9 @@ dialog .alarm-form .tools { margin: 0 0 6px; }
 .json-name { color: var(--busy); }
 .json-text { color: var(--good); }
 .difference { padding: 6px 0; }
-.difference > * { display: block; padding: 0 12px; text-decoration: none; }
+.difference > * > * { display: block; padding: 0 12px; text-decoration: none; }
+.difference > * + * { content-visibility: auto; contain-intrinsic-block-size: auto 200lh; }
+.difference mark { border-radius: 3px; background: currentColor; color: inherit; -webkit-text-fill-color: var(--card); }
 ins { background: var(--good-tint); color: var(--good); }
 del { background: var(--bad-tint); color: var(--bad); }
 #versions li { padding: 8px 0 12px; border-top: 1px solid var(--line); }

@@ -1,7 +1,14 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
+import { compareLists } from "../../../src/http/dashboard/browser/compare-lists.ts";
+import { differenceRows } from "../../../src/http/dashboard/browser/difference.ts";
 import { KeyLevel } from "../../../src/http/dashboard/browser/key-level.ts";
-import { diffLines, formatValue } from "../../../src/http/dashboard/browser/values.ts";
+import { formatValue } from "../../../src/http/dashboard/browser/values.ts";
+
+const diffLines = (before: readonly string[], after: readonly string[]) =>
+  compareLists(before, after).flatMap(({ sign, items }) => items.map((text) => ({ sign, text })));
+const listOf = <T>(length: number, itemOf: (i: number) => T): T[] =>
+  Array.from({ length }, (_, i) => itemOf(i));
 
 test("JSON is indented as JSON.stringify does", async () => {
   await fc.assert(
@@ -19,11 +26,12 @@ test("large numbers, repeated names and text that is no JSON stay as they are", 
 });
 
 test("a difference has all lines of both values, in order", async () => {
-  const lines = fc.array(fc.constantFrom("a", "b", "c"));
+  const line = fc.oneof(fc.constantFrom("a", "b", "c"), fc.nat(1_000).map(String));
+  const lines = fc.oneof(fc.array(line), fc.array(line, { minLength: 300, maxLength: 600 }));
   await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const without = (left: string) =>
-        diffLines(before, after)?.flatMap(({ sign, text }) => (sign === left ? [] : [text]));
+        diffLines(before, after).flatMap(({ sign, text }) => (sign === left ? [] : [text]));
       expect([without("+"), without("-")]).toEqual([before, after]);
     }),
   );
@@ -37,27 +45,52 @@ test("a difference keeps as many lines as possible", async () => {
   };
   await fc.assert(
     fc.property(lines, lines, (before, after) => {
-      const kept = diffLines(before, after)?.filter(({ sign }) => sign === " ");
+      const kept = diffLines(before, after).filter(({ sign }) => sign === " ");
       expect(kept).toHaveLength(longest(before, after));
     }),
   );
 });
 
-test.each([1, 900])("%d new holds in a state of 60 kB remove none of the old ones", (added) => {
-  const linesOf = (count: number) => {
-    const holds = Array.from({ length: count }, (_, seat) => ({ seat, guest: "ann", paid: false }));
-    return formatValue(JSON.stringify({ count, holds, free: 5_000 - count })).split("\n");
-  };
-  const lines = diffLines(linesOf(1_500), linesOf(1_500 + added)) ?? [];
-  const textsOf = (wanted: string) =>
-    lines.flatMap(({ sign, text }) => (sign === wanted ? [text.trim()] : []));
-  expect(textsOf("-")).toEqual(['"count": 1500,', '"free": 3500']);
-  expect(textsOf("+")).toHaveLength(2 + 5 * added);
+test.each([1, 900, 9_000])(
+  "%d new holds in a state of 60 kB remove none of the old ones",
+  (added) => {
+    const linesOf = (count: number) => {
+      const holds = Array.from({ length: count }, (_, seat) => ({
+        seat,
+        guest: "ann",
+        paid: false,
+      }));
+      return formatValue(JSON.stringify({ count, holds, free: 5_000 - count })).split("\n");
+    };
+    const lines = diffLines(linesOf(1_500), linesOf(1_500 + added));
+    const textsOf = (wanted: string) =>
+      lines.flatMap(({ sign, text }) => (sign === wanted ? [text.trim()] : []));
+    expect(textsOf("-")).toEqual(['"count": 1500,', '"free": 3500']);
+    expect(textsOf("+")).toHaveLength(2 + 5 * added);
+  },
+);
+
+test("5,000 changes among 50,000 lines of which none is unique are shown as 5,000", () => {
+  const lines = diffLines(
+    listOf(50_000, () => "0"),
+    listOf(50_000, (i) => (i % 10 === 0 ? "1" : "0")),
+  );
+  const countOf = (wanted: string) => lines.filter(({ sign }) => sign === wanted).length;
+  expect([countOf("-"), countOf("+")]).toEqual([5_000, 5_000]);
 });
 
-test("the search gives up on a long list in the opposite order", () => {
-  const lines = Array.from({ length: 10_000 }, (_, i) => `${i}`);
-  expect(diffLines(lines, lines.toReversed())).toBeNull();
+test("a long list in the opposite order is shown as replaced", () => {
+  const lines = listOf(10_000, String);
+  expect(diffLines(lines, lines.toReversed()).filter(({ sign }) => sign === "-")).toHaveLength(
+    9_999,
+  );
+});
+
+test("each change within a long line is marked, and no character is split", () => {
+  const before = listOf(100_000, (i) => `${i}😀`).join("");
+  const after = before.replace("31415😀", "31415😁").replace("92653😀", "92653😀new");
+  const rows = differenceRows([before], [after]).filter(({ sign }) => sign !== "gap");
+  expect(rows.map(({ sign, parts }) => sign + parts[1])).toEqual(["-😀", "+😁", "-", "+new"]);
 });
 
 test("a level has each key and folder once, and reads few keys of large folders", async () => {

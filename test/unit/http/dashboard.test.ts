@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { dirname, join } from "node:path";
 import { tokensOf } from "../../../src/http/access/tokens.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
@@ -48,8 +49,11 @@ test("every imported script exists", async () => {
     const response = await ask(`/dashboard/${name}`);
     expect([name, response.status]).toEqual([name, 200]);
     expect(response.headers.get("content-type")).toBe("text/javascript; charset=utf-8");
-    const imports = [...(await response.text()).matchAll(/from "(?:\.\/)?([^"]+\.ts)"/g)];
-    for (const [, imported = ""] of imports) await follow(imported);
+    const imports = [...(await response.text()).matchAll(/from "([^"]+\.[jt]s)"/g)];
+    for (const [, imported = ""] of imports) {
+      expect(imported).toStartWith(".");
+      await follow(join(dirname(name), imported));
+    }
   };
   await follow("main.ts");
   expect(seen.size).toBeGreaterThan(5);

@@ -1,7 +1,7 @@
 import { actionButton, type PageAction } from "./actions.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
-import { alarmError, alarmLabel, alarmName, alarmTitle } from "./alarms.ts";
+import { alarmError, alarmLabel, alarmName, alarmTitle, LATE } from "./alarms.ts";
 import {
   type AlarmJson,
   call,
@@ -11,6 +11,7 @@ import {
   type StepProblemJson,
 } from "./api.ts";
 import { type Child, element, keyed } from "./dom.ts";
+import { keyLateCauseNotes } from "./late-causes.ts";
 import { duration } from "./time.ts";
 
 const DEFAULT_HISTORY_MS = 60_000;
@@ -87,6 +88,7 @@ export function alarmSection(
     items.length === 0
       ? element("p", { class: "note" }, "No alarm is set.")
       : element("ul", { class: "alarms" }, ...items),
+    ...(alarms.some(({ phase }) => phase === LATE) ? keyLateCauseNotes(actor.prefix, key) : []),
     hasState ? unsetNote(actor) : null,
   ];
 }

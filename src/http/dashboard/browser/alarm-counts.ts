@@ -17,6 +17,7 @@ export interface AlarmSummary {
 }
 
 let prefixes: readonly string[] = [];
+let lastCounts: readonly PrefixAlarmsJson[] = [];
 let prefixesReadAt = Number.NEGATIVE_INFINITY;
 
 /** Reads the counts in the leader's memory. */
@@ -25,8 +26,10 @@ export async function readAlarmSummary(): Promise<AlarmSummary> {
     const { prefixes: counts = [], partial = false } = await call("AlarmCounts");
     prefixes = counts.map(({ prefix }) => prefix);
     prefixesReadAt = now();
+    lastCounts = counts;
     return { prefixes, counts, partial, problem: "" };
   } catch (error) {
+    lastCounts = [];
     if (now() - prefixesReadAt > PREFIXES_EVERY_MS) await readPrefixes();
     return { prefixes, counts: [], partial: false, problem: reasonOf(error) };
   }
@@ -35,6 +38,11 @@ export async function readAlarmSummary(): Promise<AlarmSummary> {
 /** Whether the key is an actor, by the last summary. */
 export function hasStatePrefix(key: string): boolean {
   return prefixes.some((prefix) => key.startsWith(prefix));
+}
+
+/** Why alarms of this state prefix are late, by the last summary. */
+export function lateCausesOf(prefix: string): PrefixAlarmsJson["lateCauses"] {
+  return lastCounts.find((each) => each.prefix === prefix)?.lateCauses ?? [];
 }
 
 async function readPrefixes(): Promise<void> {

@@ -12,6 +12,7 @@ import {
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, counted, element, facts, keyed, keyText, multiline, show, showText } from "./dom.ts";
 import { firstActors, readFirstActors } from "./first-actors.ts";
+import { lateCauseNotes } from "./late-causes.ts";
 import { Poller } from "./poller.ts";
 import { currentView, link } from "./route.ts";
 import { fullTime, now } from "./time.ts";
@@ -29,12 +30,14 @@ const MAX_LISTED = 20;
 /** Calls for one prefix, since a few failed alarms may hide among a million others. */
 const MAX_CALLS = 20;
 
-const LATE = "ALARM_PHASE_LATE";
+export const LATE = "ALARM_PHASE_LATE";
 const FAILED = "ALARM_PHASE_FAILED";
 
 let summary: AlarmSummary | null = null;
 /** The first retrying, late and failed alarms, by state prefix. */
 let listed: ReadonlyMap<string, readonly AlarmJson[]> = new Map();
+/** Why the last search has failed; empty if it has not. */
+let listProblem = "";
 
 export const alarmCountsPoller = new Poller(async () => {
   const describe = () => JSON.stringify([summary?.prefixes, listedPrefixes()]);
@@ -52,10 +55,11 @@ export const alarmListPoller = new Poller(async () => {
   try {
     for (const prefix of listedPrefixes()) found.set(prefix, await findAlarms(prefix));
     listed = found;
-    showText("alarms-error", "");
+    listProblem = "";
   } catch (error) {
-    showText("alarms-error", reasonOf(error));
+    listProblem = reasonOf(error);
   }
+  showText("alarms-error", listProblem);
   showAlarms();
   return Math.min(
     MAX_PAUSE_MS,
@@ -203,6 +207,7 @@ function prefixSection(prefix: string): HTMLElement {
   const label = `Retry alarms: ${prefix}`;
   const retry = hasFailed ? actionButton("Retry alarms", label, () => retryAction(prefix)) : null;
   const number = (count: number) => element("span", { class: "big" }, count.toLocaleString("en"));
+  const unlisted = listProblem === "" ? "Loading…" : "The alarms could not be listed.";
   const section = element(
     "section",
     { class: "wide", "aria-label": `Actors of ${prefix}` },
@@ -217,11 +222,12 @@ function prefixSection(prefix: string): HTMLElement {
           Retrying: number(retrying),
         })
       : null,
+    ...lateCauseNotes(prefix),
     element("ul", { class: "alarms" }, ...(alarms ?? []).map(alarmItem)),
     element(
       "p",
       { class: "note" },
-      alarms === undefined ? "Loading…" : listNote(alarms.length, troubled),
+      alarms === undefined ? unlisted : listNote(alarms.length, troubled),
     ),
   );
   return keyed(prefix, section);

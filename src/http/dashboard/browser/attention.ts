@@ -26,10 +26,12 @@ export function showConcerns(view: ViewName, given: readonly Concern[], source =
   const concerns = Object.values(bySource).flat();
   const count = concerns.filter(({ isIntended }) => !isIntended).length;
   showText(`${view}-count`, count === 0 ? "" : `${count}`);
-  const items = concerns.slice(0, MAX_PER_VIEW).map((concern) => concernItem(view, concern));
+  // The first page is the only view of the cluster's own concerns.
+  const listed = view === "cluster" ? concerns : concerns.slice(0, MAX_PER_VIEW);
+  const items = listed.map((concern) => concernItem(view, concern));
   const rest = concerns.length - items.length;
   const things = view === "actors" ? "about actors" : view;
-  const more = view === "cluster" ? `${rest} more` : link(view, {}, `${rest} more ${things}`);
+  const more = link(view, {}, `${rest} more ${things}`);
   show(`${view}-concerns`, ...items, rest === 0 ? null : element("li", {}, more));
   byId("attention").hidden = byId("attention").querySelector("li") === null;
 }

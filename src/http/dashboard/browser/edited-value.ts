@@ -1,7 +1,8 @@
 // Turns the editor's text into the value to store, so an edit changes only what the user has edited.
 
+import { compareLists } from "./compare-lists.ts";
 import { fieldsOf, VERSION_FIELD } from "./state-warnings.ts";
-import { compactJson, diffLines } from "./values.ts";
+import { compactJson } from "./values.ts";
 
 const LINE_END = /\r\n?|\n/g;
 
@@ -10,12 +11,11 @@ export function withLineEnds(text: string, stored: string): string {
   if (!stored.includes("\r")) return text;
   const ends = stored.match(LINE_END) ?? [];
   const lines = text.split("\n");
-  const changes = diffLines(stored.split(LINE_END), lines);
-  if (changes === null) return lines.join(ends[0]);
+  const runs = compareLists(stored.split(LINE_END), lines);
   const newEnds: string[] = [];
   /** Positions in `stored`: of its next line, and of the line that an added line replaces or precedes. */
   let [next, replaced] = [0, 0];
-  for (const { sign } of changes) {
+  for (const sign of runs.flatMap((run) => run.items.map(() => run.sign))) {
     if (sign === " ") replaced = next;
     if (sign !== "-") newEnds.push(ends[Math.min(replaced++, next, ends.length - 1)] ?? "\n");
     if (sign !== "+") next++;

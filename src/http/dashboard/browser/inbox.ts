@@ -75,6 +75,7 @@ function countFacts(counts: QueuedCountsJson): Child[] {
           )
         : null,
     }),
+    ...concernsOf(counts).map(({ state, text }) => element("p", {}, state, ` ${text}`)),
   ];
 }
 

@@ -1,8 +1,9 @@
 import type { PageAction } from "./actions.ts";
 import { CallError, call, change, type EntryJson, INVALID_ARGUMENT } from "./api.ts";
+import { differenceBlock } from "./difference.ts";
 import { element, keyText } from "./dom.ts";
 import { clockTime, duration } from "./time.ts";
-import { differenceBlock, isJson } from "./values.ts";
+import { isJson } from "./values.ts";
 
 const MIN_TTL_SECONDS = 1;
 

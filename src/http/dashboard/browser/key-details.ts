@@ -11,6 +11,7 @@ import {
   NOT_SUPPORTED,
   reasonOf,
 } from "./api.ts";
+import { differenceBlock } from "./difference.ts";
 import { button, byId, counted, element, facts, keyed, keyText, show, showText } from "./dom.ts";
 import { editedState, revertedState, withLineEnds } from "./edited-value.ts";
 import {
@@ -27,7 +28,7 @@ import { link, parameter } from "./route.ts";
 import { runningSection } from "./running-steps.ts";
 import { stateWarnings, storedStateWarnings } from "./state-warnings.ts";
 import { fullTime } from "./time.ts";
-import { differenceBlock, formatValue, valueBlock } from "./values.ts";
+import { formatValue, valueBlock } from "./values.ts";
 
 const EVERY_MS = 3_000;
 /** Versions that each click adds. */
@@ -54,6 +55,8 @@ let selected = "";
 let pages = 1;
 let versions: Versions | null = null;
 let owner = "";
+/** Why the last read has failed; empty if it has not. */
+let problem = "";
 /** null: the key is no actor. undefined: that is not known yet, so the page offers no action. */
 let actor: SeenActor | null | undefined;
 /** null until the first read. */
@@ -75,10 +78,10 @@ export const keyPoller = new Poller(async () => {
     if (key === selected) {
       actor = read;
       queued = calls;
-      showText("key-error", "");
+      problem = "";
     }
   } catch (error) {
-    if (key === selected) showText("key-error", reasonOf(error));
+    if (key === selected) problem = reasonOf(error);
   }
   draw();
   return EVERY_MS;
@@ -90,7 +93,7 @@ export function openKey(): void {
   byId("keys-view").classList.toggle("selected", key !== "");
   byId<HTMLAnchorElement>("all-keys").href = link("keys", { prefix: parameter("prefix") }).href;
   byId<HTMLTextAreaElement>("draft").value = drafts.get(key)?.text ?? "";
-  showText("key-error", "");
+  problem = "";
   draw();
   keyPoller.refresh();
 }
@@ -137,6 +140,7 @@ function draw(): void {
   const seen = versions && seenOf(versions);
   const hasActions = mayAct() && actor !== undefined;
   show("key", ...breadcrumbs(selected));
+  showText("key-error", problem);
   byId("actor-badge").hidden = !actor;
   const warnings =
     actor && seen?.entry ? storedStateWarnings(selected, seen.entry, versions?.entries[1]) : [];
@@ -147,9 +151,10 @@ function draw(): void {
   show("actor-calls", ...(queued?.key === selected ? callSection(queued, reloading) : []));
   show("actor-alarms", ...(actor ? alarmSection(actor, Boolean(seen?.entry), reloading) : []));
   show("history-note", ...(actor ? historyNote(actor) : []));
-  show("conflict", draft?.conflict?.cloneNode(true) ?? null);
+  const conflict = draft?.conflict ?? null;
+  if (byId("conflict").firstChild !== conflict) byId("conflict").replaceChildren(conflict ?? "");
   byId("editor").hidden = draft === undefined;
-  byId("value").hidden = draft !== undefined;
+  byId("value").hidden = draft !== undefined || (versions === null && problem !== "");
   byId("history").hidden = !versions?.entries.length;
   byId("more-versions").hidden = versions?.isComplete ?? true;
   const hasCalls = queued?.key === selected && queued.calls.length > 0;
@@ -273,6 +278,13 @@ function startDraft(base: SeenKey): void {
   drafts.set(base.key, { text: input.value, original, base, conflict: null });
   draw();
   byId("draft").focus();
+}
+
+/** Prepares the editor for a key that is absent. The editor appears when the key is opened. */
+export function draftNewKey(key: string): void {
+  const base = { key, entry: null };
+  if (!drafts.has(key)) drafts.set(key, { text: "", original: "", base, conflict: null });
+  if (key === selected) openKey();
 }
 
 function endDraft(key: string): void {

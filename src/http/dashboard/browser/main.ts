@@ -18,6 +18,7 @@ import { keyPoller, openKey } from "./key-details.ts";
 import { keyOwnerPoller, openKeyOwner } from "./key-owner.ts";
 import { openKeyTree } from "./key-tree.ts";
 import { showFailedMessages } from "./message-failures.ts";
+import { showNewKeyButton } from "./new-key.ts";
 import { ownersPoller } from "./owners.ts";
 import { Poller } from "./poller.ts";
 import { processesPoller, showLeadingProcess } from "./processes.ts";
@@ -54,6 +55,7 @@ const statusPoller = new Poller(async () => {
     if (status.scope && hasSeenAll) forgetPage(); // the nodes' tokens have changed
     hasSeenAll ||= !status.scope;
     showAccess(await readAccess());
+    showNewKeyButton();
     showStatus(status);
     showLeadingProcess(status.leader ?? "");
     // Without settings the page reads nothing else, and a scope may read little of it.
@@ -105,23 +107,23 @@ async function showSpillStores(): Promise<void> {
   show("spill-stores", ...rows);
 }
 
-/** Reads the database only for the open view. */
+/** Reads what the open view shows, and less often what the navigation counts. */
 function tick(): void {
   statusPoller.tick();
   const view = currentView();
   const showsActor = view === "keys" && hasStatePrefix(parameter("key"));
-  if (view === "cluster" || showsActor) processesPoller.tick();
+  processesPoller.tick(view === "cluster" || showsActor);
   if (settings?.lease === undefined) return;
   ownersPoller.tick();
   if (view === "cluster") keyOwnerPoller.tick();
-  if (view === "cluster" || view === "locks") claimsPoller.tick();
+  claimsPoller.tick(view === "cluster" || view === "locks");
   showLease(settings.lease);
   if (!hasLog()) return;
-  if (view === "cluster" || view === "schedules") schedulesPoller.tick();
+  schedulesPoller.tick(view === "cluster" || view === "schedules");
   if (view === "schedules") runsPoller.tick();
   alarmCountsPoller.tick();
   stepsPoller.tick();
-  if (view === "cluster" || view === "actors") inboxPoller.tick();
+  inboxPoller.tick(view === "cluster" || view === "actors");
   if (view === "actors") alarmListPoller.tick();
   if (view === "keys") keyPoller.tick();
 }

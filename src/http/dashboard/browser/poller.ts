@@ -1,16 +1,21 @@
 import { now } from "./time.ts";
 
+/** Minimum pause in milliseconds while only the navigation shows the result. */
+const BACKGROUND_PAUSE_MS = 5_000;
+
 /** Repeats a read, one at a time. `read` shows its result or its failure, and returns the pause in milliseconds. */
 export class Poller {
-  #dueAt = 0;
+  #readAt = 0;
+  #pauseMs = 0;
   #isReading = false;
   #isOutdated = false;
 
   constructor(private readonly read: () => Promise<number>) {}
 
-  /** Reads if the pause is over. */
-  tick(): void {
-    if (!this.#isReading && now() >= this.#dueAt) void this.#run();
+  /** Reads if the pause is over. `isShown`: whether the open view shows the result. */
+  tick(isShown = true): void {
+    const pauseMs = isShown ? this.#pauseMs : Math.max(this.#pauseMs, BACKGROUND_PAUSE_MS);
+    if (!this.#isReading && now() >= this.#readAt + pauseMs) void this.#run();
   }
 
   /** Reads now, or after the current read. */
@@ -24,8 +29,8 @@ export class Poller {
     try {
       do {
         this.#isOutdated = false;
-        const pauseMs = await this.read();
-        this.#dueAt = now() + pauseMs;
+        this.#pauseMs = await this.read();
+        this.#readAt = now();
       } while (this.#isOutdated);
     } finally {
       this.#isReading = false;

@@ -202,7 +202,10 @@ function showSchedule(schedule: ScheduleJson | undefined): void {
     Paused: pausedAt === undefined ? null : fullTime(Date.parse(pausedAt)),
     "Last success": lastSuccess === undefined ? "none" : fullTime(Date.parse(lastSuccess)),
   });
-  show("schedule-facts", summary);
+  // The list of runs has the reason of a failure, but not of a missing or overlong run.
+  const isLate = ["overdue", "overlong"].includes(stateOf(schedule));
+  const reason = isLate ? element("p", { class: "reason bad" }, concernOf(schedule).text) : null;
+  show("schedule-facts", reason, summary);
   const runNow = actionButton("Run now", `Run now: ${name}`, () => runAction(name));
   const pauseOrResume =
     pausedAt === undefined

@@ -35,7 +35,10 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
   const startCalls = (ids: readonly number[], seconds: number) => {
     const callers = new AbortController();
     const calls = Promise.allSettled(ids.map((id) => charge(id, seconds, callers.signal)));
-    return () => (callers.abort(), calls);
+    return () => {
+      callers.abort();
+      return calls;
+    };
   };
   const run = async (...argv: string[]) => {
     const { stdout, stderr } = await cli([...argv, "--server", asked.url]);
@@ -128,7 +131,10 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
 
 test("status names the service behind --on-key whose requests hang, until it restarts", async () => {
   let requests = 0;
-  const fetch = () => (requests++, new Promise<Response>(() => {}));
+  const fetch = () => {
+    requests++;
+    return new Promise<Response>(() => {});
+  };
   using service = Bun.serve({ hostname: "127.0.0.1", port: 0, idleTimeout: 0, fetch });
   const { host, href } = service.url;
   const flags = ["--shards", "3", "--state-prefix", "payments/", "--on-key", href];

@@ -29,7 +29,10 @@ testInBrowser(
     const [own, home] = [await serve(folder, FLAGS), await serve(folder, FLAGS)];
     const released = Promise.withResolvers<void>();
     let begun = 0;
-    const wait = () => (begun++, released.promise);
+    const wait = () => {
+      begun++;
+      return released.promise;
+    };
     const Order = actor({
       prefix: "orders/",
       initial: {},
@@ -37,7 +40,10 @@ testInBrowser(
       alarms: { label: { ...LONG, run: wait } },
     });
     const worker = await attach(home.url, { ...LONG, actors: [Order] });
-    atEnd(() => (released.resolve(), worker.close()));
+    atEnd(() => {
+      released.resolve();
+      return worker.close();
+    });
     const client = connect(own.url, LONG);
     atEnd(() => client.close());
     await untilShardsShared(own.url, 2);

@@ -28,8 +28,14 @@ test("the last release fires the linked alarms of this version, and commands wor
     prefix: "plans/",
     initial: {},
     methods: {
-      start: method((_, step) => (step.setAlarm(0), step.setAlarm(0, "charge"))),
-      wait: method(() => (fired.push("wait"), released.promise)),
+      start: method((_, step) => {
+        step.setAlarm(0);
+        step.setAlarm(0, "charge");
+      }),
+      wait: method(() => {
+        fired.push("wait");
+        return released.promise;
+      }),
     },
     alarms: { charge: { longestPauseMs: 1_000, run: fire("charge") } },
     onAlarm: fire("plain"),
@@ -56,7 +62,10 @@ test("the last release fires the linked alarms of this version, and commands wor
   const client = connect(newer.url, LONG);
   atEnd(() => client.close());
   const waiting = client.actor(Plan, "7").wait();
-  atEnd(() => (released.resolve(), waiting));
+  atEnd(() => {
+    released.resolve();
+    return waiting;
+  });
   await until("the method runs", () => fired.includes("wait"));
   for (const argv of [["status"], ["alarms"], ["actor", "show", "plans/7"]]) {
     const atOlder = await cli([...argv, "--server", older.url]);

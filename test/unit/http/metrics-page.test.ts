@@ -84,12 +84,28 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   const headers = { authorization: `Bearer ${token}` };
   const servedPage = async () => await (await fetch(`${url}/metrics`, { headers })).text();
   await until("the leader counts alarms", async () => (await servedPage()).includes('"games/"'));
-  const keyStates = { "games/": keyState({ initial: {}, onMessage() {} }) };
-  await using _worker = await attach(url, { token, keyStates });
+  const released = Promise.withResolvers<void>();
+  const sender = new AbortController();
+  const onMessage = () => {
+    sender.abort();
+    return released.promise;
+  };
+  const keyStates = { "games/": keyState({ initial: {}, onMessage }) };
+  await using worker = await attach(url, { token, keyStates });
   await until("the worker is counted", async () => (await servedPage()).includes('version="1"'));
   // A metric without samples shows no labels.
+  const sent = worker.sendToOwner("games/7", "", { signal: sender.signal, timeoutMs: 60_000 });
+  await expect(sent).rejects.toMatchObject({ code: "canceled" });
+  const pageWith = (text: string) =>
+    until(`the page has ${text}`, async () => {
+      const served = await servedPage();
+      return served.includes(text) ? served : null;
+    });
+  const whileHung = await pageWith("hedgerow_hung_step_seconds{");
+  released.resolve();
   const families = [
-    ...parseExposition(await servedPage()),
+    ...parseExposition(whileHung),
+    ...parseExposition(await pageWith("hedgerow_step_duration_seconds_count{")),
     ...parseExposition(await inboxPage()),
     ...exposed,
   ];

@@ -18,7 +18,10 @@ const LONG = { timeoutMs: 600_000 };
 async function startWaitingActors() {
   const released = Promise.withResolvers<void>();
   const begun: string[] = [];
-  const wait = (_: unknown, { key }: { key: string }) => (begun.push(key), released.promise);
+  const wait = (_: unknown, { key }: { key: string }) => {
+    begun.push(key);
+    return released.promise;
+  };
   const actorOf = (prefix: string) =>
     actor({
       prefix,
@@ -41,7 +44,10 @@ async function startWaitingActors() {
     logger: silentLogger,
   });
   const calls: Promise<unknown>[] = [];
-  const release = () => (released.resolve(), Promise.all(calls));
+  const release = () => {
+    released.resolve();
+    return Promise.all(calls);
+  };
   atEnd(release);
   return {
     node,

@@ -49,7 +49,8 @@ type Step struct {
 }
 
 // SetAlarm makes the node call OnAlarm after the delay. It replaces the key's pending alarm, but no named alarm. A
-// negative delay counts as 0.
+// negative delay counts as 0. A delay of 0 also ends the pause before a failing alarm's retry, which [Step.SetAlarmAt] with
+// a past time keeps.
 //
 // The step fails if its handlers have no OnAlarm, if it has called [Step.Delete], or if the delay exceeds 50 years.
 func (s *Step) SetAlarm(delay time.Duration) { s.setAlarm("SetAlarm", alarmAfter(delay)) }

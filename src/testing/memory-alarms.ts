@@ -43,7 +43,7 @@ export class MemoryAlarms {
     this.#alarms.clear();
   }
 
-  /** As on a node, a past time becomes the present, and a due time keeps the count and the pause of a failing alarm. */
+  /** As on a node, a past time becomes the present. A failing alarm keeps its count if it is due, and its pause unless the delay is 0. */
   change(name: string, change: AlarmChange, now: number): void {
     const { alarmInMs: inMs, alarmAtMs, cancelAlarm } = change;
     if (cancelAlarm) this.remove(name);
@@ -52,8 +52,9 @@ export class MemoryAlarms {
     const shownAt = alarmAtMs === undefined ? this.clock.shownMs() + inMs : at;
     const before = this.get(name);
     const failing = inMs === 0 && before !== null && before.attempts > 0 ? before : null;
-    if (failing !== null && failing.at > at) return; // its pause is applied
-    const { attempts = 0, retryAt = at } = failing ?? {};
+    const paused = alarmAtMs === undefined ? null : failing;
+    if (paused !== null && paused.at > at) return; // its pause is applied
+    const [attempts, retryAt] = [failing?.attempts ?? 0, paused?.retryAt ?? at];
     this.#alarms.set(name, { name, inMs, at, shownAt, attempts, retryAt });
   }
 

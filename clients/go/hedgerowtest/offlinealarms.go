@@ -193,14 +193,17 @@ func (k *OfflineKey[T]) changeAlarm(change *pb.NamedAlarmChange) {
 	if change.AlarmAtMs == nil && !k.isTimeSet {
 		alarm.reported = time.Now().Add(alarm.delay) // for a handler that compares it with time.Now
 	}
-	// As on a node, setting a failing alarm to a time that is already due neither resets its count of attempts nor
-	// shortens the pause before its retry.
+	// As on a node, a failing alarm that is due at once keeps its count of attempts. A past time also keeps the pause
+	// before its retry, and a delay of 0 ends that.
 	if before := k.alarms[alarm.name]; before != nil && before.attempts > 0 && alarm.delay == 0 {
-		// applyPauses has already postponed the alarm to the time of its retry, so it keeps that time.
-		if before.time.After(alarm.time) {
-			return
+		alarm.attempts = before.attempts
+		if change.AlarmAtMs != nil {
+			// applyPauses has already postponed the alarm to the time of its retry, so it keeps that time.
+			if before.time.After(alarm.time) {
+				return
+			}
+			alarm.retryTime = before.retryTime
 		}
-		alarm.attempts, alarm.retryTime = before.attempts, before.retryTime
 	}
 	k.alarms[alarm.name] = alarm
 }

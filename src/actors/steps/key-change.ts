@@ -68,6 +68,10 @@ function alarmAfter(
   now: number,
   setBy: string | undefined,
 ): StoredAlarm | null | undefined {
+  // A delay of 0 means "now", as after a customer has replaced a card. The count stays, so operators still see the failures.
+  const endsPause = alarmAtMs === undefined && alarmInMs !== undefined && alarmInMs <= 0;
+  if (endsPause && before?.at !== undefined && before.attempts !== undefined && before.at > now)
+    return { ...before, at: Math.ceil(now) };
   const at = alarmAtMs ?? (alarmInMs === undefined ? undefined : now + Math.max(0, alarmInMs));
   if (at !== undefined) return alarmSetTo(at, before, now, causeOf({ setBy }));
   return cancelAlarm && before !== null ? null : undefined;

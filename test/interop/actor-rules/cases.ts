@@ -58,14 +58,12 @@ const ATTEMPTS: Case[] = [
     moves: [call(`on:plain:fail set:plain:${HOUR}`, "0"), ...failRings("plain", 12, HOUR)],
   },
   ...["plain", "a"].map((name) => ({
-    name: `a due time keeps the count of the failing alarm ${name}`,
+    name: `a delay of 0 keeps the count of the failing alarm ${name}`,
     moves: [
       call(`on:${name}:fail set:${name}:${HOUR}`, "0"),
-      ...[0, 1_000, 3_000].flatMap((ms, index) => [
-        ring(name, FAILED, [name, index + 1, HOUR + ms]),
-        pass(0),
-        call(`set:${name}:0`, "0"),
-      ]),
+      ring(name, FAILED, [name, 1, HOUR]),
+      pass(0),
+      ...[2, 3].flatMap((attempt) => [call(`set:${name}:0`, "0"), pass(0, [name, attempt, HOUR])]),
     ],
   })),
   {
@@ -109,13 +107,23 @@ const PAUSES: Case[] = [
     ],
   },
   {
-    name: "a call fires no alarm during its pause, and a due time keeps the pause",
+    name: "a call fires no alarm during its pause, and a past time keeps the pause",
+    moves: [
+      call("on:slow:fail set:slow:0", "0"),
+      pass(0, ["slow", 1, 0]),
+      call("past:slow", "0"),
+      pass(100),
+      pending({ slow: HOUR - 100 }),
+    ],
+  },
+  {
+    name: "a delay of 0 ends the pause, and the next pause is longer",
     moves: [
       call("on:slow:fail set:slow:0", "0"),
       pass(0, ["slow", 1, 0]),
       call("set:slow:0", "0"),
-      pass(100),
-      pending({ slow: HOUR - 100 }),
+      pass(0, ["slow", 2, 0]),
+      pending({ slow: 2 * HOUR }),
     ],
   },
   {

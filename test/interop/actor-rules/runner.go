@@ -55,6 +55,8 @@ func (s *state) follow(_ context.Context, step *hedgerow.Step, script string) (s
 			step.SetAlarm(delay)
 		case verb == "set":
 			alarm(name).Set(step, delay)
+		case verb == "past":
+			alarm(name).SetAt(step, step.Time.Add(-time.Millisecond))
 		case verb == "cancel" && name == "plain":
 			step.CancelAlarm()
 		case verb == "cancel":

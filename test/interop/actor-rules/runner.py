@@ -40,6 +40,8 @@ def follow(state: State, step: Step, script: str) -> str:
         match verb:
             case "set":
                 step.set_alarm(int(rest) * MILLISECOND, ALARMS.get(name))
+            case "past":
+                step.set_alarm_at(step.time - MILLISECOND, ALARMS.get(name))
             case "cancel":
                 step.cancel_alarm(ALARMS.get(name))
             case "on":

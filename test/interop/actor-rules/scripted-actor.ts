@@ -24,6 +24,7 @@ function follow(state: State, step: KeyStep, script: string): string {
   for (const word of script.split(" ")) {
     const [verb, name = "", ...rest] = word.split(":");
     if (verb === "set") step.setAlarm(Number(rest[0]), nameOf(name));
+    if (verb === "past") step.setAlarmAt(new Date(step.time.getTime() - 1), name);
     if (verb === "cancel") step.cancelAlarm(nameOf(name));
     if (verb === "on") state.scripts[name] = rest.join(":").replaceAll(",", " ");
     if (verb === "add") state.count++;

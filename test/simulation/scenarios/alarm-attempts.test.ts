@@ -365,11 +365,11 @@ test("an alarm's handler that awaits a message to its own key fails with the cyc
   });
 });
 
-test("messages that set a failing alarm to a due time keep its count and its pauses", () => {
+test("messages that set a failing alarm to a past time keep its count and its pauses", () => {
   const story = new StepStory({ nodes: 1 });
   story.handlers.onAlarm = fail;
   for (let i = 0; i < 48; i++) {
-    story.send("alarm:0");
+    story.send("past");
     story.pass(250);
   }
   expect(story.handlers.attempts).toEqual([1, 2, 3, 4]);

@@ -27,7 +27,7 @@ test("while one alarm fails, the key's other alarms fire on time, and each only 
   });
 });
 
-test("a step replaces, cancels and reads one name, and a due time keeps its back-off", () => {
+test("a step replaces, cancels and reads one name, and a delay of 0 ends its back-off", () => {
   const story = new NamesStory();
   story.send("charge:1000 renew:1000");
   story.send(`charge:${HOUR_MS}`);
@@ -39,10 +39,9 @@ test("a step replaces, cancels and reads one name, and a due time keeps its back
   story.service.failing.add("charge");
   story.send("charge:0");
   story.untilCount("charge", 3, 6_000);
-  const before = story.named;
   story.send("charge:0");
-  expect([story.named?.charge?.attempts, story.service.count("charge")]).toEqual([3, 3]);
-  expect(story.named?.charge?.at).toBeGreaterThanOrEqual(before?.charge?.at ?? Infinity);
+  story.pass(1_000); // the third pause lasts at least 4 s
+  expect([story.named?.charge?.attempts, story.service.count("charge")]).toEqual([4, 4]);
   story.send("cancel:charge");
   expect(story.named).toBeNull();
 });

@@ -54,6 +54,7 @@ function play(game: Game, message: string, step: Step): string {
   for (const [word, number] of message.split(" ").map((each) => each.split(":"))) {
     if (word === "move") game.moves++;
     if (word === "alarm") step.setAlarm(Number(number));
+    if (word === "past") step.setAlarmAt(step.time);
     if (word === "cancel") step.cancelAlarm();
     if (word === "delete") step.delete();
     if (word === "reject") throw new Rejected("no", `${game.moves}`);

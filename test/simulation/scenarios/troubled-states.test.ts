@@ -72,11 +72,11 @@ test.each([
   ]);
 });
 
-test("a failing alarm keeps its count and back-off while each message sets it to a due time", () => {
+test("a failing alarm keeps its count and back-off while each message sets it to a past time", () => {
   const story = new StepStory({ nodes: 1 });
   story.handlers.onAlarm = () => Promise.reject(new Error("broken"));
   for (let i = 0; i < 50; i++) {
-    story.send("move alarm:0");
+    story.send("move past");
     story.pass(500);
   }
   expect(story.handlers.attempts).toEqual([1, 2, 3, 4, 5]);

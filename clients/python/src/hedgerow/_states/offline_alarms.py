@@ -50,18 +50,18 @@ class OfflineAlarms:
     def in_order(self) -> list[PendingAlarm]:
         return sorted(self.pending.values(), key=lambda alarm: (alarm.time, alarm.name))
 
-    def set(self, alarm: PendingAlarm) -> None:
-        """Sets an alarm, and replaces a pending alarm of the same name.
+    def set(self, alarm: PendingAlarm, *, has_time: bool) -> None:
+        """Sets an alarm, and replaces a pending alarm of the same name. `has_time` is true for `set_alarm_at`.
 
-        As on a node, an alarm that awaits a retry keeps its count of attempts and its pause if it is set again without
-        a delay. Otherwise each handler that sets it would cut the back-off short.
+        As on a node, an alarm that awaits a retry keeps its count of attempts if it is due at once. A past time also
+        keeps its pause, and a delay of 0 ends that.
         """
         before = self.pending.get(alarm.name)
         if before is not None and before.attempts > 0 and not alarm.delay:
             # The alarm has already been moved to the end of its back-off, and stays there.
-            if before.time > alarm.time:
+            if has_time and before.time > alarm.time:
                 return
-            alarm.attempts, alarm.retry_time = before.attempts, before.retry_time
+            alarm.attempts, alarm.retry_time = before.attempts, before.retry_time if has_time else None
         self.pending[alarm.name] = alarm
 
     def count_failure(self, alarm: PendingAlarm, now: datetime) -> None:

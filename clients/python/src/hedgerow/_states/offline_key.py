@@ -313,7 +313,8 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
             is_whole = now.microsecond % 1000 == 0
             time = shown_time = max(now, time_of_ms(change.alarm_at_ms) if is_whole else request.astimezone(UTC))
             delay = time - now
-        self._alarms.set(PendingAlarm(name, delay.total_seconds(), time, shown_time))
+        alarm = PendingAlarm(name, delay.total_seconds(), time, shown_time)
+        self._alarms.set(alarm, has_time=isinstance(request, datetime))
 
     def _get_node(self) -> object:
         if self._node is None:

@@ -86,6 +86,8 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
     def set_alarm(self, delay: Seconds, alarm: Alarm[Any, object] | None = None) -> None:
         """Calls `alarm`, or else `on_alarm`, after `delay`. That replaces its pending time. A negative delay is 0.
 
+        A delay of 0 also ends the pause before a failing alarm's retry. `set_alarm_at` with a past time keeps it.
+
         Raises ValueError for a delay that is not finite or exceeds 50 years, and RuntimeError for an alarm that the
         actor does not declare and after `delete`.
 

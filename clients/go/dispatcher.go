@@ -204,6 +204,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	result := handlerResult(delivery, reply, change, err)
 	if result.Rejection != nil {
 		warnOfJoinedError(d.process.logger, delivery.Key, result.Rejection.Code, err)
+		warnOfRejectedQueuedCall(d.process.logger, delivery, result.Rejection)
 	} else if err != nil && !isInterruption(ctx, err) {
 		d.logFailure(delivery, err)
 	}

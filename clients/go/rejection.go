@@ -28,6 +28,7 @@ type Rejection struct {
 // Reject returns the error with which OnKey, OnSend or [KeyState.OnMessage] refuses a message. The handler may wrap it,
 // or join it with other errors, which the sender does not get: the first of those for each code is logged.
 // The sender gets [ErrRejected], with the code and the text in [Error.Rejection]. No log or alert counts a failure.
+// A queued call has no such sender, so its rejection is logged as a warning.
 //
 // The code has 1 to 64 letters, digits, "_", "-" and ".". For another one the result is [ErrInvalidArgument], so the
 // handler fails. The text is cut to 500 characters.
@@ -62,6 +63,13 @@ const joinedErrorWarning = "a handler has joined a rejection with another error,
 func warnOfJoinedError(logger *slog.Logger, key, code string, err error) {
 	if hasOtherError(err) && warnedInProcess.isFirst(warningTopic{warning: joinedErrorWarning}, code) {
 		logger.Warn(joinedErrorWarning, "key", key, "error", err)
+	}
+}
+
+// warnOfRejectedQueuedCall skips Hedgerow's own codes, as for an unknown method, since they do not end the call.
+func warnOfRejectedQueuedCall(logger *slog.Logger, delivery *pb.Delivery, rejection *pb.Rejection) {
+	if delivery.Step.GetIsQueued() && !strings.HasPrefix(rejection.Code, "hedgerow.") {
+		logger.Warn("a queued call was rejected, and its sender does not learn of it", "key", delivery.Key, "code", rejection.Code, "text", rejection.Text)
 	}
 }
 

@@ -224,7 +224,7 @@ function isWanted({ delivery: { kind, step, stream }, operation }: OpenDelivery)
 }
 
 function stepRequestOf(
-  { prefix, state, isAlarm, alarmName, alarmTime, namedAlarms, timeMs }: StepInput,
+  { prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs }: StepInput,
   data: Uint8Array,
 ): StepRequest {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
@@ -234,6 +234,7 @@ function stepRequestOf(
     prefix,
     state: state ?? null,
     data: isAlarm ? null : data,
+    isQueued,
     alarmName,
     alarmAt,
     namedAlarmTimes,

@@ -88,6 +88,14 @@ export class KeyStateRunner implements StepRunner {
       else returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
+      // Hedgerow's own codes, as for an unknown method, do not end a queued call.
+      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+        const fields = { key: context.key, code: rejection.code, text: rejection.text };
+        this.options.logger.warn(
+          "a queued call was rejected, and its sender does not learn of it",
+          fields,
+        );
+      }
       if (data !== null || rejection === null) throw rejection ?? cause;
       // An alarm has no sender that could get a rejection, so it counts as a failure.
       throw new HedgerowError("handler_failed", rejection.message, { cause });

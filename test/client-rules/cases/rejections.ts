@@ -21,6 +21,8 @@ const REJECTED = {
 
 const logLines = (lines: number): Step => ({ call: "logLines", returns: lines });
 
+const queued = (script: string): Fields => message(script, undefined, { isQueued: true });
+
 function rejection(code: string, text = ""): Fields {
   return {
     failure: text === "" ? code : `${code}: ${text}`,
@@ -64,6 +66,18 @@ export const REJECTIONS: readonly Case[] = [
       ],
     },
   ]),
+  {
+    name: "a rejection of a queued call is a warning, unless the call only waits for another release",
+    steps: [
+      ATTACHED,
+      deliver(queued("reject:hedgerow.unknown_method")),
+      finished(rejection("hedgerow.unknown_method")),
+      logLines(0),
+      deliver(queued("reject:sold_out:no"), 2),
+      finished(rejection("sold_out", "no"), 2),
+      { call: "warnings", returns: 1 },
+    ],
+  },
   {
     name: "a rejection of a broadcast is a failure",
     steps: [ATTACHED, dialogue([plain("BROADCAST", "reject:no"), failure("no")]), logLines(1)],

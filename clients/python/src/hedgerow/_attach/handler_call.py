@@ -226,6 +226,11 @@ class HandlerCall:
         rejection = rejection_of(error)
         is_plain = self.delivery.kind == pb.DeliveryKind.BROADCAST or self.delivery.stream is not None
         if rejection and not is_plain and not self._is_alarm:
+            # Hedgerow's own codes, as for an unknown method, do not end the call.
+            if self._is_attempt and not rejection.code.startswith("hedgerow."):
+                logger.warning(
+                    "%s has rejected a queued call, whose sender does not learn of it: %s", self._name, rejection
+                )
             return rejection
         reason = self.lost.reason
         if reason is not None and isinstance(error, asyncio.CancelledError):

@@ -1,9 +1,10 @@
 // Queued calls, from a service's transaction to the actors of the library.
-import { expect, spyOn, test } from "bun:test";
+import { expect, mock, spyOn, test } from "bun:test";
 import { Rejected } from "../../../../../src/errors.ts";
 import { AttemptRunner } from "../../../../../src/actors/alarms/attempts/attempt-runner.ts";
 import { create } from "@bufbuild/protobuf";
 import { OwnedInboxService } from "../../../../../src/gen/hedgerow/v1/inbox_pb.ts";
+import { silentLogger } from "../../../../../src/observe/logger.ts";
 import type { PeerRoute } from "../../../../../src/rpc/port.ts";
 import { againIn, type CallResult } from "../../../../../src/actors/inbox/call-rules.ts";
 import { NodeInbox } from "../../../../../src/actors/inbox/node-inbox.ts";
@@ -15,8 +16,8 @@ import { hasPgBouncer, PgBouncer } from "../../../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../../../kit/postgres/rule.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { until } from "../../../../kit/wait.ts";
-import { untilOneCluster } from "../../../node/postgres/kit.ts";
-import { gate, listsDatabase, range } from "./kit.ts";
+import { startNode, untilOneCluster } from "../../../node/postgres/kit.ts";
+import { gate, lists, listsDatabase, range } from "./kit.ts";
 
 /** Delays each update of a call's row until the test ends. */
 function slowDownUpdates(): void {
@@ -98,6 +99,17 @@ describeWithPostgres("queued calls", () => {
       { rejected: true, error: "closed: come back later" },
     ]);
     expect(await itemsOf("lists/a")).toEqual([3]);
+  });
+
+  test("a rejection is a warning in the library's log", async () => {
+    const { url, queue, drained } = await listsDatabase();
+    await queue("lists/a", "1");
+    const warn = mock();
+    const keyStates = { "lists/": lists(() => Promise.reject(new Rejected("closed", "later"))) };
+    await startNode(url, { shards: 7, keyStates, logger: { ...silentLogger, warn } });
+    await drained();
+    const fields = expect.objectContaining({ key: "lists/a", code: "closed", text: "later" });
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("rejected"), fields);
   });
 
   test("a call whose method is unknown waits for a rollout without using an attempt", async () => {

@@ -969,6 +969,7 @@ declare class HedgerowError extends Error {
 /**
  * Throw this in `onKey`, `onSend` or a state's `onMessage` to refuse the message. The sender gets a HedgerowError with
  * the code `rejected`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as a failure.
+ * A queued call has no such sender, so its rejection is logged as a warning.
  *
  * `code` has 1 to 64 letters, digits, `_`, `-` and `.`; another one throws `invalid_argument`. `text` is cut to 500
  * characters.
@@ -1767,6 +1768,100 @@ declare function textOf(data: Bytes): string;
  */
 declare function jsonOf<T = unknown>(data: Bytes): T;
 
+/** One actor as an operator sees it. */
+interface ActorInfo {
+    readonly key: string;
+    /** The stored JSON; null if the key has no state. */
+    readonly state: string | null;
+    /** Address of the node that owns the key; null if it has no owner. */
+    readonly owner: string | null;
+    /** The alarm without a name first. */
+    readonly alarms: readonly AlarmInfo[];
+    /** Up to 100 calls: those that wait in their order, and then the rejected ones. */
+    readonly queuedCalls: readonly QueuedCallInfo[];
+    readonly hasMoreQueuedCalls: boolean;
+    /** Oldest first. There are several only if a handler has outlasted its step. */
+    readonly running: readonly StepInfo[];
+    /** Addresses of the nodes that have not said which steps they run. `running` may lack those. */
+    readonly unreportedNodes: readonly string[];
+}
+interface AlarmInfo {
+    /** Empty for the alarm without a name. */
+    readonly name: string;
+    /** `retrying` after two failures. `failed` after ten, or once the alarm has stopped. `late` if it has been due for 10 s. */
+    readonly phase: "pending" | "running" | "late" | "retrying" | "failed";
+    /** Time of the next attempt; null if the alarm has stopped. */
+    readonly time: Date | null;
+    /** Number of attempts that have begun. */
+    readonly attempts: number;
+    /** The error of the last failed attempt, or null. */
+    readonly error: string | null;
+}
+interface QueuedCallInfo {
+    readonly id: string;
+    /** The JSON with the method and its arguments. */
+    readonly message: string;
+    /** `waiting`, `running`, `late` after 10 s, `retrying` after a failure, `failed` after ten, `stopped` after crashes, or `rejected`. */
+    readonly phase: string;
+    readonly queuedAt: Date;
+    /** Number of failed attempts. */
+    readonly attempts: number;
+    /** The last error or the rejection, or null. */
+    readonly error: string | null;
+}
+/** A step that has begun, and has not ended. */
+interface StepInfo {
+    /** `call`, `alarm` or `queued_call`. Later releases may add kinds. */
+    readonly kind: string;
+    /** The method, or the alarm's name. Empty if it has none, or if that is not known yet. */
+    readonly name: string;
+    /** `handler` while it runs. Otherwise it waits for a `worker`, a `slot` or the `database`. */
+    readonly stage: string;
+    /** Name of the process; null while none has the step, and for a token that may only read. */
+    readonly worker: string | null;
+    readonly ageMs: number;
+    /** Number of direct calls that wait for the step's end. */
+    readonly waitingCalls: number;
+    /** Whether the handler goes on although its signal has aborted. */
+    readonly isAbandoned: boolean;
+}
+/** The calls for an admin page, which each client and the library's node have. They take an actor's whole key. */
+interface ActorInspector {
+    /**
+     * Returns an actor's state, alarms, queued calls and running steps. It calls no handler, and waits for none. A token
+     * with a scope needs `ro` for the key. Throws `invalid_argument` for a key that is no actor.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * const { alarms, queuedCalls, running } = await client.inspectActor("games/7");
+     */
+    inspectActor(key: string, options?: CallOptions): Promise<ActorInfo>;
+    /**
+     * Ends the pause of an alarm that awaits a retry, and gives a failed alarm new attempts. Resolves to false if the alarm
+     * has not failed, and so keeps its time. `name` is empty for the alarm without a name. The call waits for the actor's
+     * running handler, so that handler must not await it. A scope needs `rw` for the key. Throws `not_found` without such an
+     * alarm.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * for (const { name, error } of (await client.inspectActor("games/7")).alarms) {
+     *   if (error !== null) await client.retryAlarm("games/7", name);
+     * }
+     */
+    retryAlarm(key: string, name?: string, options?: CallOptions): Promise<boolean>;
+    /**
+     * Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id. Resolves to
+     * false if the key has no such call with an error. A scope needs `rw` for the key.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * for (const { id, phase } of (await client.inspectActor("games/7")).queuedCalls) {
+     *   if (phase === "stopped") await client.retryQueuedCall("games/7", id);
+     * }
+     */
+    retryQueuedCall(key: string, id: string, options?: CallOptions): Promise<boolean>;
+}
+
 /** The part of a [Standard Schema](https://standardschema.dev) that actors use. zod, valibot and ArkType have it. */
 interface ParameterSchema<Input = unknown, Output = Input> {
     readonly "~standard": {
@@ -1914,7 +2009,8 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
     alarmTimeOf(name: AlarmName): Date | null;
     /**
      * Calls `onAlarm`, or the handler of `name`, in `delayMs` milliseconds, in place of that alarm's pending time. Throws
-     * `invalid_argument` without such a handler.
+     * `invalid_argument` without such a handler. A delay of 0 also ends the pause before a failing alarm's retry, which
+     * `setAlarmAt` with a past time keeps.
      *
      * @example
      * step.setAlarm(20_000);
@@ -2929,7 +3025,7 @@ interface HedgerowOptions {
 }
 
 /** A node on this machine. Checks the arguments of each call, counts the call, and passes it to its part of `Core`. */
-declare class Hedgerow implements HedgerowNode {
+declare class Hedgerow implements HedgerowNode, ActorInspector {
     #private;
     private readonly parts;
     private constructor();
@@ -3035,6 +3131,9 @@ declare class Hedgerow implements HedgerowNode {
      * const { hadState, alarms, ids } = await node.eraseActor("subs/1");
      */
     eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
+    inspectActor(key: string, options?: CallOptions): Promise<ActorInfo>;
+    retryAlarm(key: string, name?: string, options?: CallOptions): Promise<boolean>;
+    retryQueuedCall(key: string, id: string, options?: CallOptions): Promise<boolean>;
     stepDown(options?: StepDownOptions): Promise<StepDownResult>;
     spill(name: string, limits?: SpillLimits): SpillStore;
     findSpill(name: string): SpillStore;
@@ -3095,4 +3194,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queueFunctionName, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Actor, ActorCalls, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, AlarmInfo, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCallInfo, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StepInfo, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

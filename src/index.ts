@@ -47,6 +47,13 @@ export type {
   QueuedCall,
   QueuedCalls,
 } from "./api/actor-handles.ts";
+export type {
+  ActorInfo,
+  ActorInspector,
+  AlarmInfo,
+  QueuedCallInfo,
+  StepInfo,
+} from "./api/actor-inspector.ts";
 export type { ActorParameter } from "./api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors, ErasedActor } from "./api/actors.ts";
 export { actor, method } from "./portable/actors/actor.ts";

@@ -40,6 +40,7 @@ type endpoint struct {
 	url       string
 	api       pb.HedgerowServiceClient
 	actors    pb.ActorServiceClient
+	inbox     pb.InboxServiceClient
 	runs      pb.RunServiceClient
 	transport http.RoundTripper
 	token     string
@@ -92,6 +93,7 @@ func newEndpoint(address string, config Config, blocks *blockMeter) (*endpoint, 
 	options := connect.WithClientOptions(connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
 	e.api = pb.NewHedgerowServiceClient(e, e.url, options)
 	e.actors = pb.NewActorServiceClient(e, e.url, options)
+	e.inbox = pb.NewInboxServiceClient(e, e.url, options)
 	e.runs = pb.NewRunServiceClient(e, e.url, options)
 	return e, nil
 }

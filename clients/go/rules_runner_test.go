@@ -353,6 +353,13 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 	case "eraseActor":
 		erased, err := client.EraseActor(ctx, c.Key)
 		return fmt.Sprintf("%t %d %d", erased.HadState, erased.Alarms, erased.IDs), err
+	case "inspectActor":
+		info, err := client.InspectActor(ctx, c.Key)
+		return actorLines(info), err
+	case "retryAlarm":
+		return client.RetryAlarm(ctx, c.Key, c.Name)
+	case "retryQueuedCall":
+		return client.RetryQueuedCall(ctx, c.Key, c.ID)
 	case "lock":
 		return lock(client.Lock(ctx, c.Name, lease))
 	case "tryLock":
@@ -649,4 +656,22 @@ func (b *scriptedBody) endError() error {
 		return &net.OpError{Op: "read", Err: syscall.ECONNRESET}
 	}
 	return io.EOF
+}
+
+func actorLines(info hedgerow.ActorInfo) string {
+	text := fmt.Sprintf("%s|%s|%s|%t|%s", info.Key, info.State, info.Owner, info.HasMoreQueuedCalls, strings.Join(info.UnreportedNodes, ","))
+	for _, a := range info.Alarms {
+		year := ""
+		if !a.Time.IsZero() {
+			year = a.Time.Format("2006")
+		}
+		text += fmt.Sprintf("\n%s|%s|%s|%d|%s", a.Name, a.Phase, year, a.Attempts, a.Error)
+	}
+	for _, c := range info.QueuedCalls {
+		text += fmt.Sprintf("\n%s|%s|%s|%d|%d|%s", c.ID, c.Message, c.Phase, c.QueuedAt.Year(), c.Attempts, c.Error)
+	}
+	for _, s := range info.Running {
+		text += fmt.Sprintf("\n%s|%s|%s|%s|%v|%d|%t", s.Kind, s.Name, s.Stage, s.Worker, s.Age.Seconds(), s.WaitingCalls, s.IsAbandoned)
+	}
+	return text
 }

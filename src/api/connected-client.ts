@@ -1,5 +1,6 @@
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { ActorEraser } from "./actor-eraser.ts";
+import type { ActorInspector } from "./actor-inspector.ts";
 import type { ClientSpillStore } from "./client-spill.ts";
 import type { Cluster } from "./cluster.ts";
 import type {
@@ -13,7 +14,7 @@ import type {
 import type { SpillLimits } from "./spill.ts";
 
 /** The result of `connect`. Its locks, permits and ephemeral keys last until it closes, even if nodes stop meanwhile. */
-export interface ConnectedClient extends Cluster, ActorEraser {
+export interface ConnectedClient extends Cluster, ActorEraser, ActorInspector {
   /**
    * Like `broadcast`, but yields each reply as it arrives. The message leaves when the loop begins.
    *

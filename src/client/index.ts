@@ -32,6 +32,13 @@ export type {
 } from "../api/attached-node.ts";
 export type { ClientSpillStore, ClientSpillWriter } from "../api/client-spill.ts";
 export type { ActorEraser } from "../api/actor-eraser.ts";
+export type {
+  ActorInfo,
+  ActorInspector,
+  AlarmInfo,
+  QueuedCallInfo,
+  StepInfo,
+} from "../api/actor-inspector.ts";
 export type { ErasedActor } from "../api/actors.ts";
 export type { ConnectedClient } from "../api/connected-client.ts";
 export type {

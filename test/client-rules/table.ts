@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ACTOR_ERASURE } from "./cases/actor-erasure.ts";
+import { ACTOR_INSPECTION } from "./cases/actor-inspection.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
 import { BROADCASTS } from "./cases/broadcasts.ts";
 import { STUCK_WORK, WORK_THAT_ENDS_ITSELF } from "./cases/closing.ts";
@@ -89,6 +90,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "steps of an attached process": STEPS,
   workers: WORKERS,
   "erasure of actors": ACTOR_ERASURE,
+  "inspection of actors": ACTOR_INSPECTION,
   rejections: REJECTIONS,
   "observers of an attached process": OBSERVERS,
   tasks: TASKS,

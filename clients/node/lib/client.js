@@ -2936,6 +2936,10 @@ class KeyStateRunner {
         returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
+      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+        const fields = { key: context.key, code: rejection.code, text: rejection.text };
+        this.options.logger.warn("a queued call was rejected, and its sender does not learn of it", fields);
+      }
       if (data !== null || rejection === null)
         throw rejection ?? cause;
       throw new HedgerowError("handler_failed", rejection.message, { cause });
@@ -3885,6 +3889,51 @@ function itemsOfPages(caller, readPage, itemsOf) {
     for await (const page of untilLeft(left, caller, pages))
       yield* itemsOf(page);
   });
+}
+
+// src/portable/actors/actor-info.ts
+import { durationMs as durationMs2, timestampDate } from "@bufbuild/protobuf/wkt";
+var MAX_INSPECTED_CALLS = 100;
+function actorInfoOf(key, { state, owner, alarms, running, unreported }, { calls, next }) {
+  return {
+    key,
+    state: state?.value ?? null,
+    owner: owner || null,
+    alarms: alarms.map(alarmInfoOf),
+    queuedCalls: calls.map((call) => queuedCallInfoOf(call, running)),
+    hasMoreQueuedCalls: next !== "",
+    running: running.map(stepInfoOf),
+    unreportedNodes: unreported.map(({ address }) => address)
+  };
+}
+function checkQueuedCallId(id) {
+  if (id === "")
+    throw usageError("retryQueuedCall: id is empty: give one of inspectActor");
+}
+function alarmInfoOf(alarm) {
+  const { name = "", time, attempts, error } = alarm;
+  const phase = alarmPhaseOf(alarm);
+  return { name, phase, time: time ? timestampDate(time) : null, attempts, error: error || null };
+}
+function alarmPhaseOf({ running, phase, retrying }) {
+  if (running !== undefined)
+    return "running";
+  if (phase === 3 /* FAILED */)
+    return "failed";
+  if (phase === 2 /* LATE */)
+    return "late";
+  return retrying ? "retrying" : "pending";
+}
+function queuedCallInfoOf(call, running) {
+  const { id, message, queued, attempts, error } = call;
+  const phase = running.some((step) => step.id === id) ? "running" : call.phase;
+  const queuedAt = queued ? timestampDate(queued) : new Date(0);
+  return { id, message, phase, queuedAt, attempts, error: error || null };
+}
+function stepInfoOf(step) {
+  const { kind, name, stage, worker, age, waitingCalls, isAbandoned } = step;
+  const ageMs = age ? durationMs2(age) : 0;
+  return { kind, name, stage, worker: worker || null, ageMs, waitingCalls, isAbandoned };
 }
 
 // src/portable/actors/actor-list.ts
@@ -5419,7 +5468,7 @@ class ProgramWork {
 
 // src/client/claims/claim-renewals.ts
 import { create as create3, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
 
 // src/rpc/client-services.ts
 var CLIENT_SERVICES = [
@@ -5686,7 +5735,7 @@ function claimRenewals(calls) {
 }
 function outcomesOf(response, count) {
   const { lease, sendAlone, failed, error } = fromBinary(RENEW_CLAIMS.output, response);
-  const outcomes = Array(count).fill(Math.max(0, lease ? durationMs2(lease) : 0));
+  const outcomes = Array(count).fill(Math.max(0, lease ? durationMs3(lease) : 0));
   const failure = failed.length > 0 ? new HedgerowError("unavailable", error) : "alone";
   for (const position of sendAlone)
     if (position < count)
@@ -5923,7 +5972,7 @@ class HeldClaim {
 }
 
 // src/client/lease/claim-lease.ts
-import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 var MIN_INTERVAL_MS = 10;
 var RENEWAL_SHARE = 1 / 8;
 function shareOfLease(leaseMs, share) {
@@ -5949,7 +5998,7 @@ class ClaimLease {
     this.onLost = onLost;
     const { lease, sentAt = -Infinity } = grant;
     const now = clock.now();
-    this.leaseMs = lease === undefined ? 0 : durationMs3(lease);
+    this.leaseMs = lease === undefined ? 0 : durationMs4(lease);
     this.deadline = now + this.leaseMs;
     if (now < sentAt + this.shareMs(RENEWAL_SHARE))
       this.apply(this.leaseMs, sentAt, now);
@@ -5986,7 +6035,7 @@ class ClaimLease {
     const renewal = this.grant.renew({ ...call, signal: abort.signal });
     open.add(renewal);
     const lease = await renewal.finally(() => open.delete(renewal));
-    return lease === undefined ? 0 : durationMs3(lease);
+    return lease === undefined ? 0 : durationMs4(lease);
   }
   end() {
     this.hasEnded = true;
@@ -6500,7 +6549,7 @@ import {
   create as create8,
   isMessage as isMessage3
 } from "@bufbuild/protobuf";
-import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
 
 // src/rpc/acknowledgement.ts
 var FIELDS = {
@@ -6679,7 +6728,7 @@ function idleError(url, idleMs) {
 }
 
 // src/client/transport/sharing/call-kinds.ts
-import { durationFromMs as durationFromMs3, durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs3, durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 var METHODS = HedgerowService.method;
 var BATCH_METHODS = [
   METHODS.batchReads,
@@ -6692,8 +6741,8 @@ function acquisitionAfter(request, elapsedMs) {
     return request;
   return {
     ...request,
-    wait: durationFromMs3(Math.max(1, durationMs4(wait) - elapsedMs)),
-    waited: durationFromMs3(durationMs4(waited) + elapsedMs)
+    wait: durationFromMs3(Math.max(1, durationMs5(wait) - elapsedMs)),
+    waited: durationFromMs3(durationMs5(waited) + elapsedMs)
   };
 }
 function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
@@ -7518,7 +7567,7 @@ function readError(cause) {
 
 // src/client/transport/retrier.ts
 import { create as create5, isMessage as isMessage2 } from "@bufbuild/protobuf";
-import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
 
 // src/client/transport/duplicated-attempt.ts
 var MAX_DUPLICATES = 3;
@@ -7821,7 +7870,7 @@ function waitMsOf(request) {
   if (STREAM_POLLS.some((schema) => isMessage2(request, schema)))
     return STREAM_WAIT_MS;
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? durationMs5(request.wait) : 0;
+  return isClaim && request.wait !== undefined ? durationMs6(request.wait) : 0;
 }
 
 // src/client/transport/sharing/sent-batch.ts
@@ -8402,7 +8451,7 @@ class Calls {
     const hasId = isMessage3(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0 ? sendCallWithId({
       operation,
-      retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && durationMs6(request.idTtl)),
+      retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && durationMs7(request.idTtl)),
       run,
       senderWithin,
       onNodeFailed: this.#leaveFailedNode
@@ -9631,14 +9680,14 @@ class RenewalMeter {
 }
 
 // src/client/schedules/run-renewals.ts
-import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs8 } from "@bufbuild/protobuf/wkt";
 function runRenewals(calls, meter) {
   return {
     maxClaims: MAX_SHARED,
     async send(runs, call) {
       try {
         const response = calls.unary(RunService.method.renewRuns, { runs }, call);
-        return (await meter.measure(response)).renewals.map(({ lease, lost, error }) => lease ? durationMs7(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error));
+        return (await meter.measure(response)).renewals.map(({ lease, lost, error }) => lease ? durationMs8(lease) : new HedgerowError(lost ? "claim_lost" : "unavailable", error));
       } catch (error) {
         if (needsOwnCalls(HedgerowError.from(error)))
           return "alone";
@@ -9932,7 +9981,7 @@ function runtimeZone() {
 import { durationFromMs as durationFromMs5 } from "@bufbuild/protobuf/wkt";
 
 // src/client/spill/remote-spill-store.ts
-import { durationMs as durationMs8 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs9 } from "@bufbuild/protobuf/wkt";
 
 // src/rpc/byte-batch.ts
 var MAX_BATCH_BYTES2 = 1024 * 1024;
@@ -10345,7 +10394,7 @@ function statsOf(status) {
     limits: {
       memoryBytes: Number(limits?.memoryBytes ?? 0),
       diskBytes: Number(limits?.diskBytes ?? 0),
-      expiryMs: limits?.expiry ? durationMs8(limits.expiry) : 0
+      expiryMs: limits?.expiry ? durationMs9(limits.expiry) : 0
     },
     references: status.references
   };
@@ -11313,7 +11362,7 @@ async function* noReplies() {}
 import { create as create13 } from "@bufbuild/protobuf";
 
 // src/client/transport/stream-freshness.ts
-import { durationMs as durationMs9 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs10 } from "@bufbuild/protobuf/wkt";
 
 // src/concurrency/callback-queue.ts
 class CallbackQueue {
@@ -11645,7 +11694,7 @@ class StreamFreshness {
     const now = this.clock.now();
     if (elapsed === undefined)
       return now + MAX_LAG_MS;
-    const elapsedMs = durationMs9(elapsed);
+    const elapsedMs = durationMs10(elapsed);
     const last = this.#last;
     const sinceMs = last === null ? Infinity : elapsedMs - last.elapsedMs;
     const latest = sinceMs > MAX_BASELINE_AGE_MS ? now - this.backlogMs : now;
@@ -13139,6 +13188,25 @@ class RemoteCluster {
     const request = { key, callers: this.attached?.callers };
     return erasedActorOf(await this.parts.client.eraseActor(request, callOf(options)));
   });
+  inspectActor = (key, options) => this.call(async () => {
+    checkArguments("inspectActor", { key }, options, OPTIONS_OF.call);
+    const { client, runtime, timeoutMs } = this.parts;
+    const deadline = runtime.clock.now() + (options?.timeoutMs ?? timeoutMs);
+    const actor = await client.getActor({ key }, callOf(options));
+    const rest = callOf({ ...options, timeoutMs: Math.max(1, deadline - runtime.clock.now()) });
+    const queued = await client.listQueuedCalls({ key, limit: MAX_INSPECTED_CALLS }, rest);
+    return actorInfoOf(key, actor, queued);
+  });
+  retryAlarm = (key, name = "", options) => this.call(async () => {
+    checkArguments("retryAlarm", { key, name }, options, OPTIONS_OF.call);
+    const change = { case: "retry", value: true };
+    return (await this.parts.client.changeAlarm({ key, name, change }, callOf(options))).changed;
+  });
+  retryQueuedCall = (key, id, options) => this.call(async () => {
+    checkArguments("retryQueuedCall", { key, id }, options, OPTIONS_OF.call);
+    checkQueuedCallId(id);
+    return (await this.parts.client.retryQueuedCalls({ key, id }, callOf(options))).retried > 0;
+  });
   broadcast = (data, options) => this.call(() => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     return this.parts.messages.broadcast(data, options);
@@ -13766,7 +13834,7 @@ function isTemporary2(error) {
 }
 
 // src/client/attach/grant-table.ts
-import { durationMs as durationMs10 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs11 } from "@bufbuild/protobuf/wkt";
 
 // src/client/attach/client-grant.ts
 var LEADERSHIP = -1;
@@ -13954,7 +14022,7 @@ function tokensOf(grants) {
   return grants?.leaderToken ? tokens.set(LEADERSHIP, grants.leaderToken) : tokens;
 }
 function leaseMsOf(duration) {
-  return duration === undefined ? 0 : durationMs10(duration);
+  return duration === undefined ? 0 : durationMs11(duration);
 }
 
 // src/client/attach/attachment-renewer.ts
@@ -14605,13 +14673,14 @@ function isWanted({ delivery: { kind, step, stream }, operation }) {
   const { timeoutMs } = operation;
   return !isAttempt(step) || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
-function stepRequestOf({ prefix, state, isAlarm, alarmName, alarmTime, namedAlarms, timeMs }, data) {
+function stepRequestOf({ prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs }, data) {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
   const namedAlarmTimes = namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
   return {
     prefix,
     state: state ?? null,
     data: isAlarm ? null : data,
+    isQueued,
     alarmName,
     alarmAt,
     namedAlarmTimes,

@@ -2117,6 +2117,10 @@ class KeyStateRunner {
         returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
+      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+        const fields = { key: context.key, code: rejection.code, text: rejection.text };
+        this.options.logger.warn("a queued call was rejected, and its sender does not learn of it", fields);
+      }
       if (data !== null || rejection === null)
         throw rejection ?? cause;
       throw new HedgerowError("handler_failed", rejection.message, { cause });
@@ -2255,9 +2259,10 @@ class MemoryAlarms {
     const shownAt = alarmAtMs === undefined ? this.clock.shownMs() + inMs : at;
     const before = this.get(name);
     const failing = inMs === 0 && before !== null && before.attempts > 0 ? before : null;
-    if (failing !== null && failing.at > at)
+    const paused = alarmAtMs === undefined ? null : failing;
+    if (paused !== null && paused.at > at)
       return;
-    const { attempts = 0, retryAt = at } = failing ?? {};
+    const [attempts, retryAt] = [failing?.attempts ?? 0, paused?.retryAt ?? at];
     this.#alarms.set(name, { name, inMs, at, shownAt, attempts, retryAt });
   }
   countFailure(alarm) {

@@ -15,6 +15,11 @@ import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
 import { scan, scanHistory, scanKeys } from "../../portable/keys/key-scans.ts";
 import { actorHandle } from "../../portable/actors/actor-handle.ts";
+import {
+  actorInfoOf,
+  checkQueuedCallId,
+  MAX_INSPECTED_CALLS,
+} from "../../portable/actors/actor-info.ts";
 import { listActors } from "../../portable/actors/actor-list.ts";
 import { KeyUpdater } from "../../portable/keys/key-updater.ts";
 import { withClaim } from "../../portable/claims/with-claim.ts";
@@ -158,6 +163,31 @@ export class RemoteCluster implements ConnectedClient {
       checkArguments("eraseActor", { key }, options, OPTIONS_OF.call);
       const request = { key, callers: this.attached?.callers };
       return erasedActorOf(await this.parts.client.eraseActor(request, callOf(options)));
+    });
+
+  readonly inspectActor: ConnectedClient["inspectActor"] = (key, options) =>
+    this.call(async () => {
+      checkArguments("inspectActor", { key }, options, OPTIONS_OF.call);
+      const { client, runtime, timeoutMs } = this.parts;
+      const deadline = runtime.clock.now() + (options?.timeoutMs ?? timeoutMs);
+      const actor = await client.getActor({ key }, callOf(options));
+      const rest = callOf({ ...options, timeoutMs: Math.max(1, deadline - runtime.clock.now()) });
+      const queued = await client.listQueuedCalls({ key, limit: MAX_INSPECTED_CALLS }, rest);
+      return actorInfoOf(key, actor, queued);
+    });
+
+  readonly retryAlarm: ConnectedClient["retryAlarm"] = (key, name = "", options) =>
+    this.call(async () => {
+      checkArguments("retryAlarm", { key, name }, options, OPTIONS_OF.call);
+      const change = { case: "retry", value: true } as const;
+      return (await this.parts.client.changeAlarm({ key, name, change }, callOf(options))).changed;
+    });
+
+  readonly retryQueuedCall: ConnectedClient["retryQueuedCall"] = (key, id, options) =>
+    this.call(async () => {
+      checkArguments("retryQueuedCall", { key, id }, options, OPTIONS_OF.call);
+      checkQueuedCallId(id);
+      return (await this.parts.client.retryQueuedCalls({ key, id }, callOf(options))).retried > 0;
     });
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>

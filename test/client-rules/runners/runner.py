@@ -234,6 +234,12 @@ class Session:
             case "eraseActor":
                 erased = await result_of(cluster.erase_actor(key, timeout=timeout))
                 return f"{str(erased.had_state).lower()} {erased.alarms} {erased.ids}"
+            case "inspectActor":
+                return actor_lines(await result_of(cluster.inspect_actor(key, timeout=timeout)))
+            case "retryAlarm":
+                return await result_of(cluster.retry_alarm(key, name, timeout=timeout))
+            case "retryQueuedCall":
+                return await result_of(cluster.retry_queued_call(key, call.id, timeout=timeout))
             case "pauseSchedule":
                 await result_of(cluster.pause_schedule(name, timeout=timeout))
             case "release":
@@ -420,6 +426,16 @@ def stimulate(session: Session, do: str, **fields: Any) -> None:
         "respond": simulation.network.respond,
     }
     actions[do](**fields)
+
+
+def actor_lines(info: hedgerow.ActorInfo) -> str:
+    lines: list[list[object]] = [
+        [info.key, info.state, info.owner, info.has_more_queued_calls, ",".join(info.unreported_nodes)],
+        *([a.name, a.phase, a.time and a.time.year, a.attempts, a.error] for a in info.alarms),
+        *([c.id, c.message, c.phase, c.queued_at.year, c.attempts, c.error] for c in info.queued_calls),
+        *([s.kind, s.name, s.stage, s.worker, s.age.seconds, s.waiting_calls, s.is_abandoned] for s in info.running),
+    ]
+    return "\n".join("|".join("" if each is None else str(each).lower() for each in line) for line in lines)
 
 
 def snake_case(fields: Json) -> Json:

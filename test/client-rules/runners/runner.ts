@@ -17,6 +17,7 @@ import { realTime } from "../../../src/runtime/real-time.ts";
 import { random, restartRandom } from "../../kit/seeds.ts";
 import type { Call, ScriptOptions } from "../case.ts";
 import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
+import { actorLines } from "./actor-lines.ts";
 import { Program, sleep } from "./program.ts";
 import { scriptHandlers } from "./scripts.ts";
 import { type TransferFields, Transfers } from "./transfers.ts";
@@ -213,6 +214,12 @@ class Session {
         const { hadState, alarms, ids } = await cluster.eraseActor(key, limits);
         return `${hadState} ${alarms} ${ids}`;
       }
+      case "inspectActor":
+        return actorLines(await cluster.inspectActor(key, limits));
+      case "retryAlarm":
+        return await cluster.retryAlarm(key, name, limits);
+      case "retryQueuedCall":
+        return await cluster.retryQueuedCall(key, id ?? "", limits);
       case "lock":
         return this.#hold(name, await cluster.lock(name, { leaseMs }).acquire(limits)).token;
       case "tryLock":

@@ -53,7 +53,7 @@ function declaredCalls(files: string, pattern: RegExp): string[] {
 
 test("the tables of calls list exactly the calls of each client", () => {
   const typescript = declaredCalls(
-    "src/api/{cluster,connected-client,actor-eraser}.ts",
+    "src/api/{cluster,connected-client,actor-eraser,actor-inspector}.ts",
     /(?<=^ {2})[a-z]\w*(?=[(<])/gm,
   );
   const python = declaredCalls(

@@ -68,6 +68,7 @@ if TYPE_CHECKING:
     from ._actors.argument_types import ignore_unknown_fields
     from ._actors.decorators import Method, actor, method
     from ._actors.handles import ActorHandle, AsyncActorHandle
+    from ._actors.inspection import ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo
     from ._actors.listing import ListedActor
     from ._actors.queued_call import QueuedCall, queue_function_name, queued_call
     from ._async_cluster import AsyncCluster, connect_async
@@ -101,7 +102,9 @@ else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
         "ActorHandle": "._actors.handles",
+        "ActorInfo": "._actors.inspection",
         "Alarm": "._states.named_alarms",
+        "AlarmInfo": "._actors.inspection",
         "AsyncActorHandle": "._actors.handles",
         "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
@@ -126,6 +129,7 @@ else:
         "Owned": "._attach.types",
         "OwnedChange": "._attach.types",
         "QueuedCall": "._actors.queued_call",
+        "QueuedCallInfo": "._actors.inspection",
         "SpillBatch": "._spill.types",
         "SpillLimits": "._spill.types",
         "SpillReader": "._spill.store",
@@ -133,6 +137,7 @@ else:
         "SpillStore": "._spill.store",
         "SpillWriter": "._spill.store",
         "Step": "._states.step",
+        "StepInfo": "._actors.inspection",
         "Stream": "._batches.iterators",
         "StreamContext": "._attach.types",
         "Term": "._attach.types",
@@ -164,7 +169,9 @@ __version__ = "0.12.0"
 
 __all__ = [
     "ActorHandle",
+    "ActorInfo",
     "Alarm",
+    "AlarmInfo",
     "AlreadyHeldError",
     "AsyncActorHandle",
     "AsyncAttachedCluster",
@@ -224,6 +231,7 @@ __all__ = [
     "OwnedChange",
     "Permit",
     "QueuedCall",
+    "QueuedCallInfo",
     "Rejected",
     "RejectedError",
     "Rejection",
@@ -238,6 +246,7 @@ __all__ = [
     "SpillStore",
     "SpillWriter",
     "Step",
+    "StepInfo",
     "StoppedError",
     "StoreFailedError",
     "Stream",

@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
 from ._actors.handles import AsyncActorHandle
+from ._actors.inspection import ActorInfo, inspect_actor, retry_alarm, retry_queued_call
 from ._actors.listing import ListedActor, async_listed_actors
 from ._arguments import (
     Seconds,
@@ -614,6 +615,32 @@ class AsyncCluster:
         erased = await self._calls.call(Service.erase_actor, request, "idempotent", timeout)
         counts = (erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
         return ErasedActor(*counts, found=erased.found or any(counts))
+
+    async def inspect_actor(self, key: str, *, timeout: Seconds | None = None) -> ActorInfo:
+        """Returns an actor's state, alarms, queued calls and running steps, as `Cluster.inspect_actor` does.
+
+        Example:
+            print((await cluster.inspect_actor(cluster.actor(Auction, "7").key)).alarms)
+        """
+        return await inspect_actor(self._calls, key, timeout)
+
+    async def retry_alarm(self, key: str, name: str = "", *, timeout: Seconds | None = None) -> bool:
+        """Retries an alarm at once, with the rules and errors of `Cluster.retry_alarm`.
+
+        Example:
+            for alarm in (await cluster.inspect_actor("auctions/7")).alarms:
+                await cluster.retry_alarm("auctions/7", alarm.name)
+        """
+        return await retry_alarm(self._calls, key, name, timeout)
+
+    async def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Retries a queued call at once, with the rules and errors of `Cluster.retry_queued_call`.
+
+        Example:
+            for call in (await cluster.inspect_actor("auctions/7")).queued_calls:
+                await cluster.retry_queued_call("auctions/7", call.id)
+        """
+        return await retry_queued_call(self._calls, key, id, timeout)
 
     async def broadcast(
         self,

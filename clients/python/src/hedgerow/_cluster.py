@@ -12,6 +12,7 @@ from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
 from ._actors.handles import ActorHandle
+from ._actors.inspection import ActorInfo
 from ._actors.listing import ListedActor, listed_actors
 from ._arguments import Seconds, check_type, texts_of
 from ._async_cluster import AsyncCluster, connect_async
@@ -677,6 +678,40 @@ class Cluster:
             cluster.erase_actor(cluster.actor(Auction, "7").key)
         """
         return self._loop.run(self._async.erase_actor(key, timeout=timeout))
+
+    def inspect_actor(self, key: str, *, timeout: Seconds | None = None) -> ActorInfo:
+        """Returns an actor's state, alarms, queued calls and running steps. It calls no handler, and waits for none.
+
+        A token with a scope needs `ro` for the key. Raises `invalid_argument` for a key that is no actor.
+
+        Example:
+            print(cluster.inspect_actor(cluster.actor(Auction, "7").key).alarms)
+        """
+        return self._loop.run(self._async.inspect_actor(key, timeout=timeout))
+
+    def retry_alarm(self, key: str, name: str = "", *, timeout: Seconds | None = None) -> bool:
+        """Ends the pause of an alarm that awaits a retry, and gives a failed alarm new attempts.
+
+        Returns False if the alarm has not failed, and so keeps its time. `name` is empty for `on_alarm`. The call waits
+        for the actor's running handler, so that handler must not make it. A scope needs `rw` for the key. Raises
+        `not_found` without such an alarm.
+
+        Example:
+            for alarm in cluster.inspect_actor("auctions/7").alarms:
+                cluster.retry_alarm("auctions/7", alarm.name)
+        """
+        return self._loop.run(self._async.retry_alarm(key, name, timeout=timeout))
+
+    def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id.
+
+        Returns False if the key has no such call with an error. A scope needs `rw` for the key.
+
+        Example:
+            for call in cluster.inspect_actor("auctions/7").queued_calls:
+                cluster.retry_queued_call("auctions/7", call.id)
+        """
+        return self._loop.run(self._async.retry_queued_call(key, id, timeout=timeout))
 
     def broadcast(
         self,

@@ -13,6 +13,7 @@ from .._gen.hedgerow.v1.hedgerow_connect import (
     ActorServiceClient,
     HedgerowServiceClient,
     HedgerowServiceClientSync,
+    InboxServiceClient,
     RunServiceClient,
 )
 from .._runtime.fork import is_forked
@@ -28,7 +29,7 @@ _UNARY_HEADERS = {"content-type": _PROTO, "connect-protocol-version": "1", "acce
 _STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 
 
-class Service(HedgerowServiceClient, ActorServiceClient, RunServiceClient):
+class Service(HedgerowServiceClient, ActorServiceClient, InboxServiceClient, RunServiceClient):
     """The methods of one address, for the event loop."""
 
     def __init__(

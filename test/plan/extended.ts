@@ -114,6 +114,8 @@ const OTHER_STATE_TRIALS = inFolder(
 );
 const INBOX_NEIGHBORS = "test/interop/inbox-neighbors.test.ts";
 const MANY_WORKERS = "test/interop/many-workers.test.ts";
+const MANY_METHODS = "test/process/shared-nodes/many-methods.test.ts";
+const PAUSED_FOLLOWER = "test/process/shared-nodes/paused-follower.test.ts";
 const MOVE_TO_SHARED_NODES = "test/process/shared-nodes/move.test.ts";
 const SHARED_NODES = inFolder("process/shared-nodes", "flag", "cut-link");
 const PLATFORM_ROLLOUT = "test/process/shared-nodes/platform-rollout.test.ts";
@@ -162,6 +164,8 @@ export const EXTENDED_ONLY: readonly string[] = [
   OTHER_STATE_TRIALS,
   INBOX_NEIGHBORS,
   MANY_WORKERS,
+  MANY_METHODS,
+  PAUSED_FOLLOWER,
   MOVE_TO_SHARED_NODES,
   SHARED_NODES,
   PLATFORM_ROLLOUT,
@@ -498,7 +502,13 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     needs: ["postgres18", "pgbouncer"],
   },
   scale: {
-    files: [LARGE_CLUSTERS, STARVED_NODES, MANY_WORKERS, "test/process/connection-budget.test.ts"],
+    files: [
+      LARGE_CLUSTERS,
+      STARVED_NODES,
+      MANY_WORKERS,
+      MANY_METHODS,
+      "test/process/connection-budget.test.ts",
+    ],
     wholeFiles: ALL_FILES,
     dependsOn: [
       ...inSource("actors/workers members owners peers store/postgres/connection"),
@@ -513,6 +523,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   "cluster-times": {
     files: [
       ...FAILOVER_TIMES,
+      PAUSED_FOLLOWER,
       ...inFolder(
         "process",
         "{locks,semaphore,no-leader,watch,any-node,step-down,revoked}",
@@ -520,7 +531,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
         "members/join-name",
       ),
     ],
-    wholeFiles: FAILOVER_TIMES,
+    wholeFiles: [...FAILOVER_TIMES, PAUSED_FOLLOWER],
     dependsOn: [
       NODE_LIFE,
       inSource("claims cli/drill http/access keys/watch leader lease members owners"),

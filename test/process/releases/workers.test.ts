@@ -1,7 +1,7 @@
 // The attached processes of the last release, at a node of today with --workers.
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { connect, textOf } from "../../../src/client/node.ts";
+import { actor, attach, connect, method, textOf } from "../../../src/client/node.ts";
 import { Driver } from "../../interop/client-trial/driver.ts";
 import { BRIEF_PREFIXES, PREFIX } from "../../interop/state-trial/drivers.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -100,6 +100,37 @@ describe.each([LAST_RELEASE])("$name", (release) => {
     async () => {
       const { starters } = await setUp(release, "attach-trial");
       for (const start of starters) await expectRefusal(start(), /on_?send needs a sidecar/i);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "its node and one of today read each other's lists while workers with other methods come and go",
+    async () => {
+      const folder = await temporaryFolder();
+      const flags = ["--workers", "--store", "sqlite:shared.db", "--state-prefix", "tools/"];
+      const released = await serve(folder, flags, [await release.binary()]);
+      const nodes = [released, await serve(folder, flags)];
+      await using cluster = connect(released.url, { timeoutMs: 60_000 });
+      const toolOf = (name: string) =>
+        actor({ prefix: "tools/", initial: {}, methods: { [name]: method([], () => name) } });
+      // Each node owns some of the keys, and must find the only worker that has the method.
+      const callEverywhere = async (name: string) => {
+        const calls = Array.from({ length: 16 }, (_, id) =>
+          cluster.actor(toolOf(name), `${id}`)[name]?.().catch(String),
+        );
+        return (await Promise.all(calls)).every((reply) => reply === name);
+      };
+      const names: string[] = [];
+      for (const { url } of [...nodes, ...nodes]) {
+        const name = `tool${names.length}`;
+        names.push(name);
+        const worker = await attach(url, { actors: [toolOf(name)] });
+        atEnd(() => worker.close());
+        await (await attach(url, { actors: [toolOf("brief")] })).close();
+        for (const each of names)
+          await until(`all owners find ${each}`, () => callEverywhere(each));
+      }
     },
     TIMEOUT_MS,
   );

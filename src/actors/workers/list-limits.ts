@@ -9,7 +9,7 @@ const MAX_LIST_BYTES = 3 * 1024 * 1024;
 const MAX_SERVICE_BYTES = 512 * 1024;
 
 /** The handlers of a worker. */
-export interface Declaration {
+export interface WorkerDeclaration {
   /** From `serviceNameOf`. */
   readonly service: string;
   readonly signature: string;
@@ -22,7 +22,10 @@ export function serviceNameOf(scope: string | null, prefixes: readonly string[])
 }
 
 /** Throws `too_large` if a new worker's service has no capacity for its handlers, and `overloaded` if the node has none. */
-export function checkListLimits(added: Declaration, attached: readonly Declaration[]): void {
+export function checkListLimits(
+  added: WorkerDeclaration,
+  attached: readonly WorkerDeclaration[],
+): void {
   if (attached.some(({ signature }) => signature === added.signature)) return;
   const all = [added, ...attached];
   const own = bytesOf(all.filter(({ service }) => service === added.service));
@@ -39,7 +42,7 @@ export function checkListLimits(added: Declaration, attached: readonly Declarati
 }
 
 /** A signature has four characters for three bytes. */
-function bytesOf(declarations: readonly Declaration[]): number {
+function bytesOf(declarations: readonly WorkerDeclaration[]): number {
   const signatures = new Set(declarations.map(({ signature }) => signature));
   return signatures.values().reduce((sum, { length }) => sum + 0.75 * length, 0);
 }

@@ -7,7 +7,7 @@ import { depthIn } from "../../owners/callers.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
-import { checkListLimits, type Declaration, serviceNameOf } from "./list-limits.ts";
+import { checkListLimits, type WorkerDeclaration, serviceNameOf } from "./list-limits.ts";
 import type { StepCall, StepResult } from "./step-call.ts";
 import { SKIPPED, Worker } from "./worker.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
@@ -56,7 +56,7 @@ export class WorkerHome {
       return { isKnown: !awaitsSignal || (await this.confirmSignal(run, signal)) };
     }),
   ];
-  readonly #byId = new Map<number, Declaration & { worker: Worker; pool: WorkerPool }>();
+  readonly #byId = new Map<number, WorkerDeclaration & { worker: Worker; pool: WorkerPool }>();
   readonly #byAttachment = new Map<Attachment, Worker>();
   /** By the encoded handlers. */
   readonly #pools = new Map<string, WorkerPool>();
@@ -179,7 +179,7 @@ export class WorkerHome {
   }
 }
 
-function declarationOf(handlers: readonly StateHandler[], scope: string | null): Declaration {
+function declarationOf(handlers: readonly StateHandler[], scope: string | null): WorkerDeclaration {
   const prefixes = handlers.map(({ prefix }) => prefix);
   return { service: serviceNameOf(scope, prefixes), signature: signatureOf(handlers) };
 }

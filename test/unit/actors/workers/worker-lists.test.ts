@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import {
   checkListLimits,
-  type Declaration,
+  type WorkerDeclaration,
   serviceNameOf,
 } from "../../../../src/actors/workers/list-limits.ts";
 import { WorkerDirectory } from "../../../../src/actors/workers/worker-directory.ts";
@@ -112,7 +112,7 @@ test.each([
 });
 
 /** Attaches workers with 12 KiB of their own names until one is refused. Returns its error. */
-function fill(attached: Declaration[], service: string): unknown {
+function fill(attached: WorkerDeclaration[], service: string): unknown {
   for (;;) {
     const added = { service, signature: `${attached.length}`.padEnd(16 * 1024) };
     try {
@@ -128,17 +128,17 @@ test.each([
   ["a scope", serviceNameOf("reports", ["wide/"]), "the scope reports"],
   ["a prefix without a scope", serviceNameOf(null, ["z/", "wide/"]), '"wide/"'],
 ])("the differing workers of %s have 512 KiB, and equal workers count once", (_, service, name) => {
-  const attached: Declaration[] = [];
+  const attached: WorkerDeclaration[] = [];
   expect(fill(attached, service)).toMatchObject({
     code: "too_large",
     message: expect.stringContaining(name),
   });
   expect(attached).toHaveLength(42);
-  expect(() => checkListLimits(attached[0] as Declaration, attached)).not.toThrow();
+  expect(() => checkListLimits(attached[0] as WorkerDeclaration, attached)).not.toThrow();
 });
 
 test("many large services fill less than a call between nodes, and leave capacity for a small one", () => {
-  const attached: Declaration[] = [];
+  const attached: WorkerDeclaration[] = [];
   const errors = Array.from({ length: 12 }, (_, i) => fill(attached, `service ${i}`));
   expect(errors.at(-1)).toMatchObject({ code: "overloaded" });
   expect(attached.length * 12).toBeLessThanOrEqual(3 * 1024);

@@ -1,5 +1,36 @@
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import type { WorkerGroup } from "./worker-group.ts";
+import { SLOT_WAIT_MS } from "./worker-pool.ts";
+
+/**
+ * Milliseconds for which a key counts as waiting. No home says when a waiting step begins, but it refuses the step
+ * within its wait. An attempt that has given up returns as soon.
+ */
+const WAITING_MS = 1.25 * SLOT_WAIT_MS;
+
+/** The keys whose steps have just found all workers full, each with its cause and fix. */
+export class WaitingKeys {
+  /** Oldest first. */
+  readonly #byKey = new Map<string, { readonly why: string; readonly until: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  add(key: string, why: string): void {
+    const now = this.clock.now();
+    this.#byKey.delete(key);
+    for (const [other, { until }] of this.#byKey) {
+      if (now < until) break;
+      this.#byKey.delete(other);
+    }
+    this.#byKey.set(key, { why, until: now + WAITING_MS });
+  }
+
+  explain(key: string): string | null {
+    const entry = this.#byKey.get(key);
+    return entry !== undefined && this.clock.now() < entry.until ? entry.why : null;
+  }
+}
 
 /** Says that all workers of a prefix are full, with a fix that works for them. `reachedLimit` has the numbers. */
 export function describeFullWorkers(

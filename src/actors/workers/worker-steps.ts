@@ -11,7 +11,7 @@ import { currentCallersField, currentDepth } from "../../owners/callers.ts";
 import { newerStateError, versionOfState } from "../../portable/actors/state-version.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { type HomeShare, MAX_HOME_WAIT_MS } from "./full-homes.ts";
-import { describeFullWorkers } from "./full-workers.ts";
+import { describeFullWorkers, WaitingKeys } from "./full-workers.ts";
 import type { HomeCalls } from "./home-calls.ts";
 import { noWorkerError, unsentError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, MAX_PREFIX_ATTEMPTS, type OwnerLimits } from "./owner-limits.ts";
@@ -26,10 +26,6 @@ import { DECIDING_WAIT_MS, SLOT_WAIT_MS } from "./worker-pool.ts";
 
 /** Milliseconds for which an attempt waits for a worker. It then stays due, and does not count. */
 const ATTEMPT_WAIT_MS = 5_000;
-/** Milliseconds after the end of its wait at a home for which a step without a response still counts as waiting. */
-const BUSY_RESPONSE_MS = 250;
-/** Milliseconds for which an attempt that has found no slot still counts as waiting. Its owner tries again after a second. */
-const REFUSED_MS = 1_250;
 /** Milliseconds until a step is offered again to the workers that have skipped it. */
 const SKIPPED_PAUSE_MS = 25;
 const NO_MESSAGE = new Uint8Array();
@@ -57,20 +53,17 @@ interface PendingStep {
   busy: { readonly worker: ChosenWorker; readonly stalledMs: number } | null;
   /** The limit that the last full worker has reached; null if none was full. */
   reachedLimit: string | null;
-  /** When a home must have delivered the step, unless it has refused it. */
-  waitsUntil: number;
-  /** Whether it is an attempt that has found no slot in time. */
-  isRefused?: boolean;
 }
 
 /** The `StepRunner` of a node with `--workers`. It chooses a worker for each step of this node's keys. */
 export class WorkerSteps implements StepRunner {
   readonly isolatesAttempts = true;
   readonly maxConcurrentSteps = MAX_OWNER_STEPS;
-  /** The steps that have met a full worker, by key. */
-  readonly #delayed = new Map<string, PendingStep>();
+  readonly #waitingKeys: WaitingKeys;
 
-  constructor(private readonly options: WorkerStepsOptions) {}
+  constructor(private readonly options: WorkerStepsOptions) {
+    this.#waitingKeys = new WaitingKeys(options.runtime.clock);
+  }
 
   get prefixes(): readonly string[] {
     return this.options.directory.prefixes;
@@ -115,9 +108,7 @@ export class WorkerSteps implements StepRunner {
   }
 
   explainWait(key: string): string | null {
-    const step = this.#delayed.get(key);
-    const isWaiting = step !== undefined && this.options.runtime.clock.now() < step.waitsUntil;
-    return isWaiting ? this.#describeFullWorkers(step) : null;
+    return this.#waitingKeys.explain(key);
   }
 
   async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
@@ -129,7 +120,6 @@ export class WorkerSteps implements StepRunner {
       tried: null,
       busy: null,
       reachedLimit: null,
-      waitsUntil: beganAt,
     };
     try {
       for (;;) {
@@ -138,23 +128,12 @@ export class WorkerSteps implements StepRunner {
       }
     } catch (error) {
       throw new RelayError(HedgerowError.from(error));
-    } finally {
-      if (step.reachedLimit !== null) this.#forget(step);
     }
-  }
-
-  #forget(step: PendingStep): void {
-    const { clock } = this.options.runtime;
-    const { key } = step.context;
-    const forget = () => void (this.#delayed.get(key) === step && this.#delayed.delete(key));
-    if (!step.isRefused) return forget();
-    step.waitsUntil = clock.now() + REFUSED_MS;
-    clock.schedule(REFUSED_MS, forget);
   }
 
   /** Offers the step to the next worker, or waits for one. Returns null if no handler was called. */
   async #offer(step: PendingStep): Promise<StepOutcome | null> {
-    const { runtime, directory, homes } = this.options;
+    const { directory, homes } = this.options;
     const { request, context } = step;
     const { key, signal } = context;
     signal.throwIfAborted();
@@ -172,15 +151,12 @@ export class WorkerSteps implements StepRunner {
     if (homes.full.has(share)) await this.#awaitHome(step, share);
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
     const call = this.#callOf(step, worker.id, slotWaitMs);
-    step.waitsUntil = runtime.clock.now() + slotWaitMs + BUSY_RESPONSE_MS;
+    if (untried === null) this.#recordFullWorkers(step);
     const result = await homes.run(home, call, signal, request);
     const isBusy = result?.end === RunStepEnd.BUSY;
     if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
       return stepOutcomeOf(result, request, context, handlers);
-    if (isBusy) {
-      step.reachedLimit = result.reachedLimit ?? "";
-      this.#delayed.set(key, step);
-    }
+    if (isBusy) step.reachedLimit = result.reachedLimit ?? "";
     step.tried ??= new Set();
     if (untried === null) {
       step.tried.clear();
@@ -278,14 +254,16 @@ export class WorkerSteps implements StepRunner {
     const isFull = attempt !== undefined || step.reachedLimit !== null;
     if (!isFull || directory.workersOf(prefix).count === 0)
       throw noWorkerError(prefix, restMs, directory.unreachedHomes);
-    const problem = this.#describeFullWorkers(step);
+    const problem = this.#recordFullWorkers(step);
     if (attempt === undefined) throw unsentError(`not started, ${problem}`, restMs);
-    step.isRefused = true;
     throw new HedgerowError("overloaded", problem);
   }
 
-  #describeFullWorkers({ request: { prefix, attempt }, reachedLimit }: PendingStep): string {
+  /** Returns the cause and the fix, which the calls behind the step get too. */
+  #recordFullWorkers({ request: { prefix, attempt }, context, reachedLimit }: PendingStep): string {
     const { groups } = this.options.directory.workersOf(prefix);
-    return describeFullWorkers(prefix, groups, attempt !== undefined, reachedLimit ?? "");
+    const why = describeFullWorkers(prefix, groups, attempt !== undefined, reachedLimit ?? "");
+    this.#waitingKeys.add(context.key, why);
+    return why;
   }
 }

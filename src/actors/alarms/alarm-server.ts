@@ -9,7 +9,7 @@ import {
 import type { Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
-import { Counts } from "../../concurrency/counts.ts";
+import { NamedCounts } from "../../concurrency/named-counts.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { KeySteps, RingResult } from "../steps/key-steps.ts";
 
@@ -46,7 +46,7 @@ interface PrefixRings {
   readonly firstKeys: Set<string>;
   readonly retryKeys: Set<string>;
   /** The numbers of those keys, by the kind and the alarm's name. */
-  readonly byName: Counts;
+  readonly byName: NamedCounts;
   /** The last result, if it says that no handler takes the alarms. */
   noHandler: { readonly result: Result; readonly until: number } | null;
 }
@@ -101,7 +101,7 @@ export class AlarmServer {
     const rings = this.#byPrefix.get(prefix) ?? {
       firstKeys: new Set(),
       retryKeys: new Set(),
-      byName: new Counts(),
+      byName: new NamedCounts(),
       noHandler: null,
     };
     this.#byPrefix.set(prefix, rings);

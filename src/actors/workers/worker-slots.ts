@@ -1,5 +1,5 @@
 import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
-import { Counts } from "../../concurrency/counts.ts";
+import { NamedCounts } from "../../concurrency/named-counts.ts";
 import { SERVICE_BOUNDS } from "../../messaging/service-bounds.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import { nameShareOf } from "../alarms/attempts/attempt-names.ts";
@@ -37,10 +37,10 @@ export class WorkerSlots {
   readonly threads: number;
   /** The handlers that still run for the worker's earlier attachments, as after its home's stop. Their kinds are unknown. */
   earlierHandlers = 0;
-  readonly #byKind = new Counts();
+  readonly #byKind = new NamedCounts();
   /** These two count only attempts. */
-  readonly #byPrefix = new Counts();
-  readonly #byName = new Counts();
+  readonly #byPrefix = new NamedCounts();
+  readonly #byName = new NamedCounts();
   /** The spare slots that are taken, each named "DEPTH PREFIX". */
   readonly #spares = new Set<string>();
   #steps = 0;

@@ -1,6 +1,6 @@
 // Queued calls take slots too, as if they were the alarms of a further prefix: see `queuedShareOf`.
 import type { StepRunner } from "../../../api/step-runner.ts";
-import { Counts } from "../../../concurrency/counts.ts";
+import { NamedCounts } from "../../../concurrency/named-counts.ts";
 import { isWithinShare } from "../../../concurrency/service-shares.ts";
 import { SERVICE_BOUNDS } from "../../../messaging/service-bounds.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
@@ -67,11 +67,11 @@ interface Waiter {
 /** Limits the alarm handlers that run on this node: by the limit of each prefix, and for all prefixes together. */
 export class AlarmSlots {
   /** By the prefix, and by `nameIn` it. */
-  readonly #slots = new Counts();
+  readonly #slots = new NamedCounts();
   /** The part of `#slots` that retries hold. */
-  readonly #retries = new Counts();
-  readonly #bytesByPrefix = new Counts();
-  readonly #slotsByService = new Counts();
+  readonly #retries = new NamedCounts();
+  readonly #bytesByPrefix = new NamedCounts();
+  readonly #slotsByService = new NamedCounts();
   #held = 0;
   #bytes = 0;
   /** The spare slots that `#tryTakeSpare` has handed out, each named "DEPTH PREFIX". */

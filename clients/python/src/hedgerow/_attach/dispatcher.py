@@ -74,7 +74,7 @@ class Dispatcher:
             call.abort(HedgerowError("canceled", "the sender no longer waits"))
 
     def count_earlier(self, attachment: Attachment) -> int:
-        """Number of the handlers that still run for other attachments. This one's node knows nothing of their threads."""
+        """Number of the handlers that still run for other attachments, of which this one's node knows nothing."""
         return sum(call.has_started and call.attachment is not attachment for call in self._calls.values())
 
     def start_announced(self) -> None:

@@ -1,5 +1,5 @@
 /** Numbers of running things by their names. It forgets each name whose number is 0. */
-export class Counts {
+export class NamedCounts {
   readonly #counts = new Map<string, number>();
 
   of(name: string): number {

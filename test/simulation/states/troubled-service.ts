@@ -73,7 +73,7 @@ export class TroubledService {
           return this.#inSlot(host, prefix, limit, async () => {
             await this.#onMessage(host, order, step);
             await sleep(host.machine(), workMs);
-            (state.labels ??= []).push(label);
+            state.labels = [...(state.labels ?? []), label];
           });
         },
         onAlarm: (_: object, step: KeyStep<null>) =>

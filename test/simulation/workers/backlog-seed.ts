@@ -108,7 +108,7 @@ class BacklogStory extends WorkerStory {
       const { method, label } = jsonOf(data) as Record<"method" | "label", string>;
       if (!methods.includes(method))
         throw new Rejected(UNKNOWN_METHOD, `no ${method}: there are ${methods}`);
-      (state.labels ??= []).push(label);
+      state.labels = [...(state.labels ?? []), label];
       await sleep(machine, this.#prng.between(0, 100), signal);
     };
     const runner = stepRunnerOf({ keyStates: { [PREFIX]: { initial: {}, onMessage } } });

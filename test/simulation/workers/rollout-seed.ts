@@ -183,7 +183,7 @@ class RolloutStory extends WorkerStory {
           const { method, label } = JSON.parse(message);
           if (!methods.includes(method)) throw new Rejected(UNKNOWN_METHOD, method);
           checkAttempt(step, 51);
-          (game.labels ??= []).push(label);
+          game.labels = [...(game.labels ?? []), label];
         }
         if (prng.chance(0.3)) step.setAlarm(prng.int(500));
         await work(step);

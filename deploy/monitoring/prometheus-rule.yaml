@@ -261,7 +261,7 @@ spec:
           annotations:
             summary: A handler of {{ $labels.prefix }} in {{ $labels.job }} runs on after its timeout, and blocks its actor.
             description: '"hedgerow status" names the key, the method or alarm, and the process to restart.'
-            runbook: docs/operate/runbook.md#a-handler-fails
+            runbook: docs/operate/runbook.md#calls-to-actors-time-out
         - alert: HedgerowStateNearlyFull
           expr: sum by (namespace, job) (increase(hedgerow_large_states_total[30m])) > 0
           labels:

@@ -40,8 +40,10 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
       return calls;
     };
   };
+  const statuses: string[] = [];
   const run = async (...argv: string[]) => {
     const { stdout, stderr } = await cli([...argv, "--server", asked.url]);
+    if (argv[0] === "status") statuses.push(stdout);
     return (stdout + stderr).replace(/ {2,}/g, "|");
   };
   const untilPrinted = (argv: string[], pattern: RegExp) =>
@@ -127,6 +129,12 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
   // A node that has died is not silent, and its service then lacks a worker.
   home.process.child.kill("SIGKILL");
   expect(await untilPrinted(["status"], /payments\/ has no worker/)).not.toContain("silent");
+
+  const runbook = await Bun.file(join(import.meta.dir, "../../docs/operate/runbook.md")).text();
+  const [, section = ""] = /## Calls to actors time out\n(.*?)\n## /s.exec(runbook) ?? [];
+  const symptoms = [...section.matchAll(/^\| `(.+?)`/gm)].map(([, text = ""]) => text);
+  expect(symptoms).toHaveLength(4);
+  for (const symptom of symptoms) expect(statuses.join()).toContain(symptom);
 });
 
 test("status names the service behind --on-key whose requests hang, until it restarts", async () => {

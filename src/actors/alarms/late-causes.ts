@@ -9,17 +9,20 @@ export const LATE_CAUSES = {
     "no node owns their keys: start a service with these actors, or see `hedgerow doctor`",
   "no-handler":
     "their owner has no handler for them: start its service with the prefix's actor or onAlarm, in the states' version",
-  unreachable: "their owner does not respond: check that node and the network",
+  unreachable:
+    "their owner does not respond: resume or restart the node that `hedgerow status` names as silent, or repair its network",
   error: "their owner cannot read or store them: see the error",
   busy: "their owner runs its maximum of alarm handlers: make them faster or add nodes, and raise a lowered limit only if your database has the connections",
   full: "their workers are full: run more workers, or make their handlers faster",
   waiting:
-    "their owner waits for the key's turn, its service or the database: look for a slow handler",
-  stuck: "a handler of their key has not ended: end it at its signal, or restart its process",
+    "their owner waits for the key's turn, its service or the database: see in `hedgerow status` what runs",
+  stuck:
+    "a handler of their key has not ended: end it at its signal, or restart the process that `hedgerow status` names",
   deferred:
     "they run one at a time after two attempts without a result: look for a handler that crashes its process",
   "not-due": "they are not due by their owner's clock: set the clocks of the nodes",
-  backlog: "they were due during an outage, or too many at once: add nodes if this lasts",
+  backlog:
+    "they were due during an outage, or too many at once: wait, and if their number does not fall, see in `hedgerow status` what runs",
 } as const;
 
 export type LateCause = keyof typeof LATE_CAUSES;

@@ -69,7 +69,7 @@ export class ClientListeners implements AsyncDisposable {
   readonly url: string;
   readonly all: readonly (HttpListener | GrpcListener)[];
   #dismissal: Dismissal | null = null;
-  #spill: ClientParts["spill"] | null = null;
+  #parts: ClientParts | null = null;
   #askingToClose: Promise<void> | null = null;
 
   private constructor(
@@ -120,7 +120,7 @@ export class ClientListeners implements AsyncDisposable {
     const api = services.createClientApi(node, clock, config, parts, settings, tokens);
     if (tokens !== undefined) parts.followTokens(tokens);
     this.#dismissal = api.dismissal;
-    this.#spill = parts.spill;
+    this.#parts = parts;
     const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
     const host = hostname();
     const hosts = [host.toLowerCase(), ...config.httpHosts];
@@ -134,9 +134,13 @@ export class ClientListeners implements AsyncDisposable {
     });
   }
 
-  /** See `HttpListener.askClientsToClose`. Other nodes' spilled records already move away during its delay. Idempotent. */
+  /**
+   * See `HttpListener.askClientsToClose`. During its delay the node is no longer ready, and other nodes' spilled records
+   * already move away. Idempotent.
+   */
   askClientsToClose(): Promise<void> {
-    this.#spill?.leave();
+    this.#parts?.announceStop();
+    this.#parts?.spill.leave();
     this.#askingToClose ??= this.opened.http.askClientsToClose(this.config.shutdownDelay);
     return this.#askingToClose;
   }

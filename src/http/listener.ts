@@ -38,6 +38,8 @@ const STOP_GRACE_MS = 3_000;
  * delay the stop of a program that blocks each tick of its event loop.
  */
 const CLOSE_NOTICE_STEPS = 4;
+/** Milliseconds in which the last connections that were established before a stop can send their requests. */
+const LAST_CONNECTIONS_MS = 20;
 const PROBE_PATHS = ["/livez", "/readyz", "/servingz"];
 
 /** The HTTP listener. While the node starts, calls wait for a moment, and probes get a response. */
@@ -120,7 +122,11 @@ export class HttpListener {
   async drain(): Promise<void> {
     this.#startup.stop();
     this.#startup.served?.stop();
-    await sleep(this.#clock, 0); // reads arrived requests, whose connections would otherwise count as idle
+    // Closing the port resets the connections that wait in the kernel, and their callers cannot know whether a call was
+    // executed. A proxy safely passes a refused connection on to another node.
+    const isRefusing = this.#server.refuseNewConnections();
+    // Reads arrived requests, whose connections would otherwise count as idle.
+    await sleep(this.#clock, isRefusing ? LAST_CONNECTIONS_MS : 0);
     await this.#server.drain(this.#clock, STOP_GRACE_MS);
   }
 

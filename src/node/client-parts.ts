@@ -10,6 +10,7 @@ export interface ClientParts extends Pick<
   Core,
   | "actors"
   | "alarms"
+  | "announceStop"
   | "attachServer"
   | "batchSizes"
   | "claims"

@@ -22,7 +22,14 @@ export interface ReadinessParts {
  * the health of the service behind a route, and `http/health.ts` turns the result into the response to a probe.
  */
 export class Readiness {
+  #isStopAnnounced = false;
+
   constructor(private readonly parts: ReadinessParts) {}
+
+  /** Fails both checks from now on, although the node still serves. A proxy can then drain the node before its port closes. */
+  announceStop(): void {
+    this.#isStopAnnounced = true;
+  }
 
   /**
    * Whether this node has found its cluster. A node that has not met the others would consider itself the only owner of
@@ -50,7 +57,8 @@ export class Readiness {
   }
 
   #checkRunning(): void {
-    if (!this.parts.isRunning()) throw new HedgerowError("stopped", "the node is stopping");
+    if (this.#isStopAnnounced || !this.parts.isRunning())
+      throw new HedgerowError("stopped", "the node is stopping");
   }
 
   #checkJoined(): void {

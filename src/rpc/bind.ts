@@ -1,6 +1,6 @@
 import { HedgerowError, messageOf, systemErrorCode } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
-import { limitUnsentBytes } from "../runtime/socket-buffers.ts";
+import { limitUnsentBytes } from "../runtime/listening-sockets.ts";
 
 export type Server = Bun.Server<undefined>;
 

@@ -1,3 +1,4 @@
+import { refuseNewConnections } from "../runtime/listening-sockets.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { bind, type BindOptions, type Server } from "./bind.ts";
 
@@ -45,6 +46,11 @@ export class RenewableServer {
     if (this.#isStopping || !this.#isPaused) return;
     this.#current = bind({ ...this.options, port: this.port });
     this.#isPaused = false;
+  }
+
+  /** Call it shortly before `drain`. Returns whether the kernel now refuses new connections, while established ones are served. */
+  refuseNewConnections(): boolean {
+    return this.#current !== null && refuseNewConnections(this.port);
   }
 
   /** Calls `drain`, then aborts the remaining calls. Idempotent. */

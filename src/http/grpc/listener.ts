@@ -11,7 +11,7 @@ import { joinAddress, splitAddress } from "../../node/address.ts";
 import { bindError } from "../../rpc/bind.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { limitUnsentBytes } from "../../runtime/socket-buffers.ts";
+import { limitUnsentBytes } from "../../runtime/listening-sockets.ts";
 import { MAX_SOCKET_BYTES } from "../limits.ts";
 import { type ListenerOptions, type ListenerTls, Startup } from "../listener.ts";
 import { Connections } from "./connections.ts";

@@ -31,6 +31,7 @@ export function loneParts(clock: Clock): ClientParts {
   return {
     actors: missingPart("an actor"),
     alarms: null,
+    announceStop() {},
     restoreHold: { isHeld: false },
     attachServer: null,
     workers: null,

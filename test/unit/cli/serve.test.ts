@@ -54,6 +54,19 @@ realTimeTests(60_000)("a client command exits at once after its output", async (
   });
 });
 
+test("from SIGTERM on a node is not ready, although it serves during its shutdown delay", async () => {
+  const { process, url } = await serve(await testFolder(), ["--shutdown-delay", "10m"]);
+  process.child.kill("SIGTERM");
+  await process.waitForOutput(/stopping/);
+  for (const probe of ["/readyz", "/servingz"]) {
+    const response = await fetch(url + probe);
+    expect([response.status, await response.text()]).toEqual([503, "the node is stopping\n"]);
+  }
+  expect((await fetch(`${url}/livez`)).status).toBe(200);
+  await using client = connect(url);
+  await client.put("k", "v");
+});
+
 test("serve acknowledges no message or stream that no service gets, but its demo routes reply at every node", async () => {
   const folder = await testFolder();
   const start = async () => {

@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { HedgerowError } from "../../../src/errors.ts";
 import { HttpListener } from "../../../src/http/listener.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const clock = systemClock();
 const listen = (address = "127.0.0.1:0") => new HttpListener({ address, clock });
@@ -121,6 +123,27 @@ test("if each turn of the event loop blocks, clients are asked to close for maxi
   expect(Bun.peek.status(asking)).toBe("fulfilled");
   await listener.stop();
 });
+
+test.if(process.platform === "linux")(
+  "before its port closes, a listener refuses new connections and serves established ones",
+  async () => {
+    const manual = new ManualClock();
+    const listener = new HttpListener({ address: "127.0.0.1:0", clock: manual });
+    listener.serve(answering(() => new Response("served")));
+    const open = async () => {
+      const socket = connect(Number(new URL(listener.url).port), listener.host);
+      await once(socket, "connect");
+      return socket;
+    };
+    const established = await open();
+    const drained = listener.drain();
+    expect(await failureOf(open())).toMatchObject({ code: "ECONNREFUSED" });
+    established.write("GET / HTTP/1.0\r\nhost: localhost\r\n\r\n");
+    expect(await text(established)).toEndWith("served");
+    manual.pass(1_000);
+    await drained;
+  },
+);
 
 test("a stop lets a request in progress finish, and ends streams", async () => {
   const listener = listen();

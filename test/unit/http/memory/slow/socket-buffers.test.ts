@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Hedgerow } from "../../../../../src/hedgerow.ts";
 import { silentLogger } from "../../../../../src/observe/logger.ts";
-import * as socketBuffers from "../../../../../src/runtime/socket-buffers.ts";
+import * as socketBuffers from "../../../../../src/runtime/listening-sockets.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { testFolder } from "../../../../kit/cli/process-kit.ts";
 import { RecordingLogger } from "../../../../kit/rpc/nodes.ts";

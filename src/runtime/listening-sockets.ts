@@ -1,7 +1,12 @@
+// Options of the sockets at which this process listens. Bun exposes neither the options nor a server's descriptor.
 import { dlopen } from "bun:ffi";
+import { readdirSync } from "node:fs";
 
 const SOL_SOCKET = 1;
 const SO_ACCEPTCONN = 30;
+const SO_BINDTOIFINDEX = 62;
+/** The index of no network interface. */
+const NO_INTERFACE = 2 ** 31 - 1;
 const IPPROTO_TCP = 6;
 const TCP_NOTSENT_LOWAT = 25;
 const INTERNET_FAMILIES = [2, 10];
@@ -28,7 +33,6 @@ export function limitUnsentBytes(port: number, bytes: number): boolean {
   if (process.platform !== "linux") return true;
   libc ??= openLibc();
   const value = Int32Array.of(bytes);
-  // Bun does not expose a server's descriptor.
   for (let descriptor = 0; descriptor < MAX_DESCRIPTOR; descriptor++) {
     if (listeningPort(libc, descriptor) !== port) continue;
     return (
@@ -36,6 +40,31 @@ export function limitUnsentBytes(port: number, bytes: number): boolean {
     );
   }
   return false;
+}
+
+/**
+ * Makes the kernel refuse new connections to the port, while this process can still accept those that are established. It
+ * binds the socket to an interface that does not exist. Returns false if nothing has changed: on other systems, before
+ * Linux 5.7, or if the process listens at that port of several addresses.
+ */
+export function refuseNewConnections(port: number): boolean {
+  if (process.platform !== "linux") return false;
+  const calls = (libc ??= openLibc());
+  const [descriptor, ...others] = openDescriptors().filter(
+    (each) => listeningPort(calls, each) === port,
+  );
+  if (descriptor === undefined || others.length > 0) return false;
+  const value = Int32Array.of(NO_INTERFACE);
+  return calls.setsockopt(descriptor, SOL_SOCKET, SO_BINDTOIFINDEX, value, value.byteLength) === 0;
+}
+
+/** Empty if they cannot be listed, as when no descriptor is free. */
+function openDescriptors(): number[] {
+  try {
+    return readdirSync("/proc/self/fd").map(Number);
+  } catch {
+    return [];
+  }
 }
 
 /** null unless the descriptor is a listening TCP socket. */

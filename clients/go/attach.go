@@ -35,7 +35,7 @@ const drainTimeout = 500 * time.Millisecond
 // A handler may be called before [Attach] has returned, so it must not read the variable that gets the result. It has
 // the node in [Message.Node].
 type AttachConfig struct {
-	// The client's settings, without Addresses. The token must be allowed to write.
+	// The client's settings. Only a worker may have several Addresses. The token must be allowed to write.
 	Config
 	// Handles the messages of [Client.Send] while this process leads. Calls run concurrently.
 	OnSend Handler
@@ -122,17 +122,23 @@ type AttachedNode struct {
 // Attach attaches this process to the node at address, such as "http://127.0.0.1:9090". The node needs the flag
 // --attach, and the address must not be that of a load balancer.
 //
-// Nodes with --workers may be behind a load balancer. The process is then a worker, which runs only Actors and KeyStates.
+// At nodes with --workers the process is a worker, whose address may be a load balancer's. For several nodes, leave address
+// empty, and set [Config.Addresses]. A worker runs only Actors and KeyStates.
 // Other handlers, and the tasks and observers of the leadership and of keys, fail with [ErrNotSupported].
 //
 // Attach waits for a node that is starting: until the deadline of ctx, or without one for a minute, which is renewed
 // while the node waits for its database. ctx limits only that wait, and the attachment lasts until [Client.Close].
 // With [AttachConfig.Background] it does not wait.
 func Attach(ctx context.Context, address string, config AttachConfig) (*AttachedNode, error) {
-	if len(config.Addresses) > 0 {
-		return nil, usageError("AttachConfig has Addresses: remove them, since a process attaches only to the node at address")
+	switch mayBeWorker := len(config.KeyStates)+len(config.Actors) > 0 && config.sidecarHandler() == ""; {
+	case len(config.Addresses) == 0:
+		config.Addresses = []string{address}
+	case address != "":
+		return nil, usageError("Attach has both an address and Config.Addresses: give one, and leave the other empty")
+	case len(config.Addresses) > 1 && !mayBeWorker:
+		const problem = "only a worker, which has Actors or KeyStates and no other handler, takes several addresses"
+		return nil, usageError("%s: give only the URL of the node beside this process", problem)
 	}
-	config.Addresses = []string{address}
 	client, err := Connect(config.Config)
 	if err != nil {
 		return nil, err
@@ -191,7 +197,7 @@ func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) 
 	n.grants = newGrantSet(n.requestRenewal, n.reportExpiry, &serialQueue{gate: &n.work})
 	n.members.notifications.gate, n.gaps.gate = &n.work, &n.work
 	n.outages.logger = client.logger
-	n.retries.endpoint, n.retries.failing = client.endpoints[0], map[outageSource]failureRun{}
+	n.retries.client, n.retries.failing = client, map[outageSource]failureRun{}
 	n.leads.unsupportedError, n.owns.unsupportedError = leadingError, owningError
 	n.leads.taskFailures, n.owns.taskFailures = &client.taskFailures.leader, &client.taskFailures.owner
 	if config.hasLeaderHandler() {
@@ -261,31 +267,32 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 		request.AllowsUnserved = &allows
 	}
 	send := func() (*pb.AttachResponse, *Error) {
-		return callOnce(n.leaving, n.endpoints[0], attachRequestTimeout, api.Attach, request)
+		return callCurrent(n.leaving, n.Client, attachRequestTimeout, api.Attach, request)
 	}
 	var settings *pb.AttachResponse
 	var failure *Error
-	wasWorker := n.grants.attached().GetIsWorker()
-	if wasWorker {
+	if wasWorker := n.grants.attached().GetIsWorker(); wasWorker {
 		request.WasWorker = &wasWorker
-		settings, failure = raceRequests(n.endpoints[0], slowOpeningTime, send, n.detachUnused)
+	}
+	if n.needsWorkers() {
+		settings, failure = raceRequests(n.Client, slowOpeningTime, send, n.detachUnused)
 	} else {
 		settings, failure = send()
 	}
 	if failure != nil {
 		return nil, failure
 	}
-	if wasWorker && !settings.GetIsWorker() {
+	if n.needsWorkers() && !settings.GetIsWorker() {
 		n.detachUnused(settings)
-		const fix = "give all nodes --workers, or restart the process"
-		return nil, newError(ErrNotSupported, nil, "this process is a worker, but %s takes none: %s", settings.Name, fix)
+		n.leaveEndpoint(n.current.Load())
+		return nil, n.sidecarError(settings.Name)
 	}
 	return settings, nil
 }
 
 // detachUnused ends an attachment that has no role yet. After a failure the attachment expires.
 func (n *AttachedNode) detachUnused(settings *pb.AttachResponse) {
-	_, _ = callOnce(n.leaving, n.endpoints[0], detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
+	_, _ = callCurrent(n.leaving, n.Client, detachTimeout, api.Detach, &pb.DetachRequest{Attachment: settings.Attachment})
 }
 
 // succeed ends the failures of these sources.
@@ -309,9 +316,9 @@ func (n *AttachedNode) report(source outageSource, failure *Error) {
 	}
 }
 
-// tolerates reports whether another node behind the address may serve the request, so that its failure is not reported yet.
+// tolerates reports whether another node may serve the request, so that its failure is not reported yet.
 func (n *AttachedNode) tolerates(source outageSource, failure *Error) bool {
-	if n.grants.attached().GetIsWorker() {
+	if n.needsWorkers() {
 		if failure.Code == ErrClaimLost { // the search for an attachment lasts until one has a stream
 			source = attaching
 		}

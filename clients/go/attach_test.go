@@ -25,7 +25,9 @@ func TestAttachNamesTheFixOfEachMisuse(t *testing.T) {
 	none := hedgerow.AttachConfig{}
 	expectError(t, refusal(addresses[0], none), hedgerow.ErrNotSupported, "--attach")
 	expectError(t, refusal("127.0.0.1:9090", none), hedgerow.ErrInvalidArgument, "is not the URL of one node")
-	expectError(t, refusal(addresses[0], hedgerow.AttachConfig{Config: hedgerow.Config{Addresses: addresses}}), hedgerow.ErrInvalidArgument, "remove them")
+	expectError(t, refusal(addresses[0], hedgerow.AttachConfig{Config: hedgerow.Config{Addresses: addresses}}), hedgerow.ErrInvalidArgument, "leave the other empty")
+	twice := hedgerow.Config{Addresses: []string{addresses[0], addresses[0]}}
+	expectError(t, refusal("", hedgerow.AttachConfig{Config: twice}), hedgerow.ErrInvalidArgument, "only the URL of the node beside")
 
 	urls, _ := startAttachable(t, 1, "--store", "none", "--tls", "none")
 	expectError(t, refusal(urls[0], hedgerow.AttachConfig{Config: hedgerow.Config{Token: readOnlyToken}}), hedgerow.ErrForbidden, "")

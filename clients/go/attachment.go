@@ -15,7 +15,6 @@ const detachTimeout = 2 * time.Second
 // src/client/attach/DESIGN.md has the rules.
 type attachment struct {
 	process  *AttachedNode
-	endpoint *endpoint
 	settings *pb.AttachResponse
 	// Ends with the attachment. Its cause is the reason.
 	ctx context.Context
@@ -31,7 +30,7 @@ type attachment struct {
 }
 
 func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachment {
-	a := &attachment{process: process, endpoint: process.endpoints[0], settings: settings, renewed: make(chan struct{})}
+	a := &attachment{process: process, settings: settings, renewed: make(chan struct{})}
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
 	return a
@@ -42,7 +41,9 @@ func (a *attachment) serve() bool {
 	n := a.process
 	n.grants.begin(a.settings)
 	n.retries.forget(^attaching)
-	a.endpoint.attachment.Store(a.settings)
+	for _, e := range n.endpoints {
+		e.attachment.Store(a.settings)
+	}
 	handling, stopHandling := untilStopped(a.ctx, n.leaving)
 	defer stopHandling()
 	a.deliveries = newDispatcher(handling, a)
@@ -76,7 +77,7 @@ func (a *attachment) detach() {
 	<-sent
 	<-a.renewals.close()
 	request := &pb.DetachRequest{Attachment: a.settings.Attachment, Received: a.deliveries.received}
-	send := func() (any, *Error) { return callOnce(ctx, a.endpoint, detachTimeout, api.Detach, request) }
+	send := func() (any, *Error) { return callCurrent(ctx, a.process.Client, detachTimeout, api.Detach, request) }
 	failure := a.sendPromptly(send)
 	for failure != nil && a.settings.GetIsWorker() {
 		if failure.Code == ErrClaimLost { // the home has stopped meanwhile
@@ -95,7 +96,7 @@ func (a *attachment) detach() {
 // sendPromptly makes a request for which keys wait. A worker sends it again beside a slow one.
 func (a *attachment) sendPromptly(send func() (any, *Error)) (failure *Error) {
 	if a.settings.GetIsWorker() {
-		_, failure = raceRequests(a.endpoint, slowResultTime, send, nil)
+		_, failure = raceRequests(a.process.Client, slowResultTime, send, nil)
 	} else {
 		_, failure = send()
 	}

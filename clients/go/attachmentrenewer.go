@@ -23,6 +23,8 @@ type attachmentRenewer struct {
 	interval time.Duration
 	// Sequence of the last request.
 	sequence uint64
+	// Address of the last request.
+	called *endpoint
 	// Sequence of the first request that has the process's present state. noSequence once it or a later one has succeeded.
 	awaited uint64
 	// When the last successful renewal was sent, or else the start of the attachment.
@@ -90,10 +92,11 @@ func (r *attachmentRenewer) renew() {
 			return
 		}
 		if r.awaited != noSequence {
-			a.endpoint.reconnect()
+			a.process.leaveSilent(r.called)
 		}
 	}
 	r.sequence++
+	r.called = a.process.current.Load()
 	if hasChanged := poll(r.attachment.process.renewNow); hasChanged || r.awaited == noSequence {
 		r.awaited = r.sequence
 	}
@@ -135,7 +138,7 @@ func (r *attachmentRenewer) newRequest() *pb.RenewAttachmentRequest {
 // before the attachment expires.
 func (r *attachmentRenewer) send(request *pb.RenewAttachmentRequest) {
 	a, sentAt := r.attachment, time.Now()
-	response, failure := callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
+	response, failure := callCurrent(a.ctx, a.process.Client, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)
 	switch {
 	case failure == nil:
 		select {

@@ -151,11 +151,14 @@ func (c *Client) failOver(failed *endpoint, failure *Error) {
 	if failure.hasMovedAddress {
 		return
 	}
-	c.current.CompareAndSwap(failed, c.endpointAfter(failed))
+	c.leaveEndpoint(failed)
 	if failure.Code == ErrTimeout {
 		failed.reconnect() // its other connections may be silent too
 	}
 }
+
+// leaveEndpoint makes the next address the current one, unless another call has left e already.
+func (c *Client) leaveEndpoint(e *endpoint) { c.current.CompareAndSwap(e, c.endpointAfter(e)) }
 
 func (c *Client) endpointAfter(e *endpoint) *endpoint {
 	return c.endpoints[(slices.Index(c.endpoints, e)+1)%len(c.endpoints)]

@@ -94,6 +94,8 @@ type Client struct {
 	duplicateLimit        duplicateLimit
 	// Whether ErrOverloaded was logged since a watch last opened. So many refused watches share one warning.
 	isWatchLimitLogged atomic.Bool
+	// The same for a silent stream.
+	isWatchSilenceLogged atomic.Bool
 	// The same for an outage of subscriptions.
 	isTopicOutageLogged atomic.Bool
 	watchReads          watchReads
@@ -150,7 +152,7 @@ func Connect(config Config) (*Client, error) {
 			c.claimRenewals = &sharedRenewals{maxGroupClaims, (*Client).renewClaims}
 		}
 		// A request that arrives while the node closes its port is reset, and its outcome is unknown.
-		endpoint.onStopping = func() { c.current.CompareAndSwap(endpoint, c.endpointAfter(endpoint)) }
+		endpoint.onStopping = func() { c.leaveEndpoint(endpoint) }
 		c.endpoints = append(c.endpoints, endpoint)
 	}
 	c.current.Store(c.endpoints[0])

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -160,6 +161,9 @@ func (e *endpoint) Do(request *http.Request) (*http.Response, error) {
 		send = e.openWatch
 	}
 	response, err := send(request)
+	if silence, isOwn := errors.AsType[*Error](err); isOwn && silence.isSilence {
+		return nil, silence
+	}
 	if err != nil {
 		return nil, e.connectionError(err)
 	}

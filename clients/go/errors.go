@@ -88,6 +88,8 @@ type Error struct {
 	proxyStatus int
 	// Whether a request has failed because this process was blocked.
 	isBlock bool
+	// Whether a stream has ended since it was silent.
+	isSilence bool
 	// Whether the failure is that of a feed, which has moved the client to the next address.
 	hasMovedAddress bool
 	// Whether a gateway that speaks Connect has not allowed the method.

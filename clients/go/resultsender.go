@@ -69,7 +69,7 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 	for failures := 0; a.ctx.Err() == nil; failures++ {
 		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
 		failure := a.sendPromptly(func() (any, *Error) {
-			return callOnce(a.ctx, a.endpoint, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
+			return callCurrent(a.ctx, a.process.Client, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
 		})
 		if failure == nil {
 			a.process.succeed(finishing)

@@ -68,6 +68,7 @@ func (r *resumedStream[Response]) next(ctx context.Context) (*Response, error) {
 			if !r.hasResponded {
 				r.hasResponded = true
 				r.client.isWatchLimitLogged.Store(false)
+				r.client.isWatchSilenceLogged.Store(false)
 			}
 			return response, nil
 		}
@@ -119,6 +120,8 @@ func (r *resumedStream[Response]) endAttempt(ctx context.Context, reason error) 
 	}
 	if !hasResponded && r.onOutage != nil {
 		r.onOutage(failure)
+	} else if !hasResponded && failure.isSilence && !c.isWatchSilenceLogged.Swap(true) {
+		c.logger.Warn("a watch has no response: trying again", "error", failure)
 	}
 	c.failOver(r.endpoint, failure)
 	if failure.Code == ErrUnavailable {

@@ -12,6 +12,9 @@ import (
 // A watch is broken after this time without a byte. Heartbeats come every 8 seconds.
 const watchIdleTimeout = 12 * time.Second
 
+// A client cannot tell a silent node from a proxy that holds a stream back.
+const silentStreamFix = "see `hedgerow doctor`, and let no proxy buffer streams (nginx: proxy_buffering off)"
+
 // isWatch reports whether the request's method is Subscribe, or one whose name begins with Watch.
 func isWatch(request *http.Request) bool {
 	method := request.URL.Path[strings.LastIndexByte(request.URL.Path, '/')+1:]
@@ -31,7 +34,8 @@ func (e *endpoint) openWatch(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	silence := &silenceTimer{timeout: timeout}
 	silence.timer = time.AfterFunc(never, func() {
-		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: see `hedgerow doctor`", e.url, timeout)
+		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: %s", e.url, timeout, silentStreamFix)
+		failure.isSilence = true
 		cancel(e.missedDeadlineError(failure, *silence.dueAt.Load(), timeout))
 	})
 	silence.start()

@@ -112,6 +112,9 @@ func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, er
 	defer endWait()
 	p := policy{what: "Subscribe", firstAttemptTime: max(c.timeout/2, minAttemptTime)}
 	confirmation, err := callEndpoints(waiting, c, p, s.awaitConfirmation)
+	if failure, isOwn := err.(*Error); isOwn && failure.Code == ErrTimeout && !failure.isBlock {
+		err = newError(ErrTimeout, failure, "Subscribe: not confirmed in time: %s", silentStreamFix)
+	}
 	if err != nil {
 		s.close()
 		return nil, err

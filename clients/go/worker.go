@@ -14,6 +14,20 @@ func workerError(what string) *Error {
 	return newError(ErrNotSupported, nil, "%s needs a sidecar, but the nodes have --workers: %s", what, fix)
 }
 
+// needsWorkers reports whether only a node with --workers may take the process.
+func (n *AttachedNode) needsWorkers() bool {
+	return n.grants.attached().GetIsWorker() || len(n.endpoints) > 1
+}
+
+// sidecarError is the error of such a process at a node without that flag.
+func (n *AttachedNode) sidecarError(node string) *Error {
+	subject, otherFix := "this process", "restart the process"
+	if len(n.endpoints) > 1 {
+		subject, otherFix = "a process with several addresses", "give only the URL of the node beside this process"
+	}
+	return newError(ErrNotSupported, nil, "%s is a worker, but %s takes none: give all nodes --workers, or %s", subject, node, otherFix)
+}
+
 // sidecarHandler names a handler that a worker cannot have. It returns "" if there is none.
 func (config *AttachConfig) sidecarHandler() string {
 	switch {

@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
@@ -23,10 +24,10 @@ const (
 	misroutedReconnectInterval = 100 * time.Millisecond
 )
 
-// workerRetries gets a worker's requests past the nodes behind its balancer that are paused, are stopping, or lack
-// --workers. src/client/attach/DESIGN.md has the rules.
+// workerRetries gets a worker's requests past nodes that are paused, are stopping, or lack --workers.
+// src/client/attach/DESIGN.md has the rules.
 type workerRetries struct {
-	endpoint *endpoint
+	client *Client
 
 	mu sync.Mutex
 	// The sources whose last request has failed.
@@ -49,9 +50,9 @@ func (e *Error) isMisrouted() bool { return e.Code == ErrNotSupported || e.Code 
 func (w *workerRetries) tolerates(source outageSource, failure *Error) bool {
 	switch {
 	case failure.isMisrouted():
-		w.endpoint.reconnectEvery(misroutedReconnectInterval)
+		w.client.current.Load().reconnectEvery(misroutedReconnectInterval)
 	case failure.isTransient() || failure.Code == ErrClaimLost:
-		w.endpoint.reconnect()
+		w.client.current.Load().reconnect()
 	default:
 		return false
 	}
@@ -90,14 +91,39 @@ func slowTime(first time.Duration, earlier int) time.Duration {
 	return first << min(earlier/attemptsPerDoubling, 16)
 }
 
-// raceRequests calls send, and again on a new connection after each slowTime that begins with delay. It ends like
+// leaveSilent gives later requests the next address, or a new connection.
+func (c *Client) leaveSilent(e *endpoint) {
+	e.reconnect()
+	c.leaveEndpoint(e)
+}
+
+// leaveAfter moves the client to the next address after a failure that another node may not have.
+func (c *Client) leaveAfter(e *endpoint, failure *Error) {
+	if failure != nil && (failure.isTransient() || failure.isMisrouted()) {
+		c.leaveEndpoint(e)
+	}
+}
+
+// callCurrent makes one request of an attachment at the client's current address.
+func callCurrent[Request, Response any](
+	ctx context.Context, c *Client, timeout time.Duration,
+	method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, *Error) {
+	e := c.current.Load()
+	response, failure := callOnce(ctx, e, timeout, method, request)
+	c.leaveAfter(e, failure)
+	return response, failure
+}
+
+// raceRequests calls send, and again elsewhere after each slowTime that begins with delay. It ends like
 // the first call that ends. The others go on, and onUnused gets their responses unless it is nil.
 func raceRequests[Response any](
-	e *endpoint, delay time.Duration, send func() (Response, *Error), onUnused func(Response),
+	c *Client, delay time.Duration, send func() (Response, *Error), onUnused func(Response),
 ) (response Response, failure *Error) {
 	var first sync.Once
 	ended := make(chan struct{})
 	for earlier := 0; ; earlier++ {
+		e := c.current.Load()
 		go func() {
 			own, ownFailure := send()
 			hasWon := false
@@ -110,7 +136,7 @@ func raceRequests[Response any](
 		case <-ended:
 			return response, failure
 		case <-time.After(slowTime(delay, earlier)):
-			e.reconnect()
+			c.leaveSilent(e)
 		}
 	}
 }

@@ -44,13 +44,14 @@ export function attachOptionsOf(
   address: unknown,
   options: unknown = {},
 ): { client: ConnectOptions; handlers: AttachHandlers; wait: CallOptions | null } {
-  if (typeof address !== "string") {
-    const fix = 'give one URL, of the node beside this process, such as "http://127.0.0.1:9090"';
+  const addresses = [address].flat();
+  if (!addresses.every((url) => typeof url === "string")) {
+    const fix = 'give a URL such as "http://127.0.0.1:9090", or for a worker an array of URLs';
     throw usageError(`attach: the address is ${kindOf(address)}: ${fix}`);
   }
   if (!isObject(options))
     throw usageError(`attach: options are ${kindOf(options)}: give an object`);
-  checkClientKinds("attach", options, [address], OPTIONS);
+  checkClientKinds("attach", options, addresses, OPTIONS);
   const {
     onSend,
     onBroadcast,
@@ -65,10 +66,16 @@ export function attachOptionsOf(
     signal,
     ...client
   }: AttachOptions = options;
-  checkedPrefixes("attach: ", { keyStates, actors });
+  const prefixes = checkedPrefixes("attach: ", { keyStates, actors });
+  const hasSidecarWork = [onSend, onBroadcast, onStream, onStreamBroadcast, onKey].some(Boolean);
+  if (addresses.length > 1 && (hasSidecarWork || prefixes.size === 0)) {
+    const problem =
+      "only a worker, which has actors or keyStates and no other handler, takes several addresses";
+    throw usageError(`attach: ${problem}: give only the URL of the node beside this process`);
+  }
   if (background) refuseWait("attach", { waitMs, signal });
   return {
-    client: { ...client, addresses: address },
+    client: { ...client, addresses },
     handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal },
   };

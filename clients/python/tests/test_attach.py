@@ -308,8 +308,10 @@ def test_wrong_arguments_raise_before_anything_is_sent() -> None:
 
     url: Any = f"http://127.0.0.1:{free_port()}"
     calls: list[tuple[Any, Any, dict[str, Any], str]] = [
-        (hedgerow.attach, [url, url], {}, "attaches to one node"),
-        (hedgerow.attach_async, f"{url},{url}", {}, "attaches to one node"),
+        (hedgerow.attach, [url, url], {}, "several addresses: pass only the URL of the node beside"),
+        (hedgerow.attach, [url, url], {"on_key": echo}, "several addresses: pass only the URL"),
+        (hedgerow.attach, [], {}, "address is empty"),
+        (hedgerow.attach_async, f"{url},{url}", {}, "is not an? (HTTP )?URL"),
         (hedgerow.attach, url, {"on_key": async_handler}, "on_key is an async function.*attach_async"),
         (hedgerow.attach, url, {"on_send": generator}, "on_send is a generator"),
         (hedgerow.attach, url, {"on_gap": 3}, "on_gap is int"),

@@ -186,4 +186,5 @@ def test_on_loopback_results_skip_the_transport_and_carry_the_token(
 async def close_shortcut(node: hedgerow.AttachedCluster) -> None:
     attachment = node._async._process.attachment
     assert attachment is not None
-    attachment._shortcut.close()
+    for shortcut in attachment._shortcuts.values():
+        shortcut.close()

@@ -68,7 +68,7 @@ class Callers:
         return asyncio.run_coroutine_threadsafe(call_async(), self._loop)
 
     def until_queued(self, count: int) -> None:
-        shared = self._async._calls._connections[0]._shared
+        shared = self._async._calls.connections[0]._shared
         assert shared is not None
         until(lambda: sum(len(queue._queued) for queue in shared._queues.values()) == count)
 
@@ -286,7 +286,7 @@ hedgerow._transport.calls._MAX_BLOCKING_ATTEMPT = 600
 cluster = hedgerow.connect(url, timeout=600)
 cluster.put("first", "v")
 blockers = [threading.Thread(target=cluster.put, args=("blocker", "v")) for _ in range(2)]
-queue = cluster._async._calls._connections[0]._shared._queues["BatchWrites"]
+queue = cluster._async._calls.connections[0]._shared._queues["BatchWrites"]
 def wait(condition):
     while not condition():
         threading.Event().wait(0.01)

@@ -40,7 +40,8 @@ export class AttachLoop {
   #program: "awaiting" | "running" = "awaiting";
   /** Settles at the first stream's first response, or at a refusal before it. */
   readonly #opened = Promise.withResolvers<void>();
-  #lastFailure: HedgerowError | null = null;
+  #lastFailure: { readonly method: keyof AttachmentCalls; readonly error: HedgerowError } | null =
+    null;
   /** Whether the node has named a retry delay, as it does while it waits for its database. That renews the default wait. */
   #isAskedToWait = false;
   /** Stays true once a node has made the process a worker. */
@@ -51,6 +52,11 @@ export class AttachLoop {
   /** Whether the program has the result of `attach`. */
   get isProgramRunning(): boolean {
     return this.#program === "running";
+  }
+
+  /** Whether only a node with `--workers` may take the process. */
+  get #needsWorkers(): boolean {
+    return this.#isWorker || this.options.retries.addresses.urls.length > 1;
   }
 
   /** Starts the loop, and resolves at the first stream's first response. The loop goes on even if this fails. */
@@ -92,7 +98,7 @@ export class AttachLoop {
   onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
     const { closing, logger } = this.options;
     const error = HedgerowError.from(thrown);
-    this.#lastFailure = error;
+    this.#lastFailure = { method, error };
     this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted || !this.#tolerates(method, error)) this.#report(method, error);
     else if (error.code === "claim_lost")
@@ -100,11 +106,11 @@ export class AttachLoop {
     else logger.debug("a call has failed: trying again", { method, ...errorFields(error) });
   }
 
-  /** Whether another node behind the address may serve the call, so that the failure is not reported yet. */
+  /** Whether another node may serve the call, so that the failure is not reported yet. */
   #tolerates(method: keyof AttachmentCalls, error: HedgerowError): boolean {
     const { retries, mayBeWorker } = this.options;
     // The search for an attachment lasts until one has a stream.
-    if (this.#isWorker)
+    if (this.#needsWorkers)
       return retries.tolerates(error.code === "claim_lost" ? "attach" : method, error);
     const isStarting = method === "attach" || !this.isProgramRunning;
     return mayBeWorker && isStarting && isMisrouted(error) && retries.tolerates("attach", error);
@@ -150,12 +156,10 @@ export class AttachLoop {
       calls.detach({ attachment }, call).catch((error: unknown) => {
         logger.debug("an unused attachment is left to expire", errorFields(error));
       });
-    const node = await (this.#isWorker ? retries.race(SLOW_OPENING_MS, send, detach) : send());
-    if (this.#isWorker && node.isWorker !== true) {
+    const node = await (this.#needsWorkers ? retries.race(SLOW_OPENING_MS, send, detach) : send());
+    if (this.#needsWorkers && node.isWorker !== true) {
       await detach(node);
-      const fix = "give all nodes --workers, or restart the process";
-      const problem = `this process is a worker, but ${node.name} takes none`;
-      throw new HedgerowError("not_supported", `attach: ${problem}: ${fix}`);
+      throw sidecarError(node.name, retries.addresses.urls.length > 1);
     }
     this.#isWorker = node.isWorker === true;
     retries.onAttached();
@@ -163,9 +167,9 @@ export class AttachLoop {
   }
 
   #noNodeError(waitMs: number): HedgerowError {
-    const cause = this.#lastFailure ?? undefined;
+    const { method, error: cause } = this.#lastFailure ?? {};
     if (cause !== undefined && isMisrouted(cause)) return cause;
-    if (cause !== undefined && asksToWait(cause))
+    if (cause !== undefined && (asksToWait(cause) || method === "watchAttachment"))
       return new HedgerowError(
         "unavailable",
         `attach: not done within ${waitMs} ms: ${cause.message}`,
@@ -199,6 +203,15 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
     };
   });
   return { handlers };
+}
+
+function sidecarError(node: string, hasSeveralAddresses: boolean): HedgerowError {
+  const [subject, otherFix] = hasSeveralAddresses
+    ? ["a process with several addresses", "give only the URL of the node beside this process"]
+    : ["this process", "restart the process"];
+  const problem = `${subject} is a worker, but ${node} takes none`;
+  const fix = `give all nodes --workers, or ${otherFix}`;
+  return new HedgerowError("not_supported", `attach: ${problem}: ${fix}`);
 }
 
 function asksToWait({ code, retryDelayMs = 0 }: HedgerowError): boolean {

@@ -22,7 +22,11 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
   protected override readonly attached: AttachedMember;
 
   /** Implements `attach`. */
-  static async open(address: string, given: AttachOptions | undefined, platform: Platform) {
+  static async open(
+    address: string | readonly string[],
+    given: AttachOptions | undefined,
+    platform: Platform,
+  ) {
     const options = attachOptionsOf(address, given);
     const cluster = new AttachedCluster(options, platform);
     try {
@@ -43,15 +47,16 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
     const { runtime, logger, calls, work } = this.parts;
     const { headers, interceptors } = checkClientOptions(client);
     const isObserved = client.fetch !== undefined || interceptors.length > 0; // these see each call
-    const shortcut = isObserved ? null : platform.openResultShortcut?.(calls.currentUrl, headers);
+    const openShortcut = (url: string) =>
+      isObserved ? null : (platform.openResultShortcut?.(url, headers) ?? null);
     this.attached = new AttachedMember({
       runtime,
       logger,
       work,
       handlers: handlersWithNode(handlers, this, this.parts),
       process: platform.worker || "client",
-      calls: attachmentCallsOf(calls, shortcut ?? null),
-      reconnect: (minIntervalMs) => calls.addresses.reconnect(calls.currentUrl, minIntervalMs),
+      calls: attachmentCallsOf(calls, openShortcut),
+      addresses: calls.addresses,
     });
   }
 

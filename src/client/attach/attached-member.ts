@@ -17,6 +17,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
+import { NodeAddresses } from "../transport/node-addresses.ts";
 import { AttachLoop } from "./attach-loop.ts";
 import { ClientAttachment } from "./client-attachment.ts";
 import type { AttachmentCalls } from "./attachment-calls.ts";
@@ -26,7 +27,7 @@ import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
 import { OfferedRoles, roleError, type RoleName, sidecarHandlerOf } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
 import { ProcessReadiness } from "./process-readiness.ts";
-import { type Reconnect, WorkerRetries } from "./worker-retries.ts";
+import { WorkerRetries } from "./worker-retries.ts";
 
 /** Maximum milliseconds that `close` waits for handlers and tasks. Docker kills a container after 10 s. */
 const CLOSE_WORK_MS = 5_000;
@@ -43,8 +44,8 @@ export interface AttachedMemberOptions {
   readonly process: string;
   /** Runs the handlers. Default: no handler awaits `close`. */
   readonly work?: ProgramWork;
-  /** Default: the calls have no connections. */
-  readonly reconnect?: Reconnect;
+  /** The addresses that `calls` use. Default: one, without connections. */
+  readonly addresses?: NodeAddresses;
 }
 
 /**
@@ -100,7 +101,7 @@ export class AttachedMember {
     );
     this.#outages = new OutageLog(logger);
     this.#readiness = new ProcessReadiness(logger);
-    this.#retries = new WorkerRetries(runtime.clock, options.reconnect);
+    this.#retries = new WorkerRetries(runtime.clock, options.addresses ?? new NodeAddresses([""]));
     this.#loop = new AttachLoop({
       runtime,
       logger,

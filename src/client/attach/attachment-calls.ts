@@ -1,15 +1,28 @@
-import { create, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescMessage,
+  type DescMethodUnary,
+  type MessageInitShape,
+  type MessageShape,
+} from "@bufbuild/protobuf";
+import { HedgerowError } from "../../errors.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Calls } from "../transport/calls.ts";
+import { mayRepeat } from "../transport/retry-rules.ts";
 import type { WorkerRetries } from "./worker-retries.ts";
 
 type Methods = typeof HedgerowService.method;
 type RequestOf<Name extends keyof Methods> = MessageInitShape<Methods[Name]["input"]>;
 type ResponseOf<Name extends keyof Methods> = MessageShape<Methods[Name]["output"]>;
 
+interface UnaryOptions {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
 type Unary<Name extends keyof Methods> = (
   request: RequestOf<Name>,
-  options: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  options: UnaryOptions,
 ) => Promise<ResponseOf<Name>>;
 
 /** All I/O of an attached process. Each call is one attempt, and fails with a HedgerowError. */
@@ -37,21 +50,34 @@ export type OpenResultShortcut = (
   headers: () => Promise<Headers>,
 ) => ResultShortcut | null;
 
+/** Each call goes to the client's current address, and moves that after a transient error. */
 export function attachmentCallsOf(
   repeating: Calls,
-  shortcut: ResultShortcut | null,
+  openShortcut: (address: string) => ResultShortcut | null,
 ): AttachmentCalls {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
+  const { addresses } = calls;
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } =
     HedgerowService.method;
+  const shortcuts = new Map(addresses.urls.map((url) => [url, openShortcut(url)]));
+  const unary = <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>) => {
+    return (request: MessageInitShape<I>, options: UnaryOptions) => {
+      const url = addresses.current;
+      return calls.unary(method, request, options).catch((error: unknown) => {
+        if (mayRepeat(HedgerowError.from(error), "read")) addresses.leave(url);
+        throw error;
+      });
+    };
+  };
+  const finish = unary(finishDeliveries);
   return {
-    attach: (request, options) => calls.unary(attach, request, options),
-    renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
+    attach: unary(attach),
+    renewAttachment: unary(renewAttachment),
     finishDeliveries: async (request, options) =>
-      (await shortcut?.(request, options))
+      (await shortcuts.get(addresses.current)?.(request, options))
         ? create(finishDeliveries.output)
-        : await calls.unary(finishDeliveries, request, options),
-    detach: (request, options) => calls.unary(detach, request, options),
+        : await finish(request, options),
+    detach: unary(detach),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options),
   };
 }

@@ -80,7 +80,7 @@ export class AttachmentRenewer {
     const { id: attachment, leaseMs, signal, worker } = link;
     if (worker !== null && clock.now() >= this.#renewedAt + UNRENEWED_LEASES * leaseMs)
       return link.onFailure("renewAttachment", notRenewedError());
-    const slow = worker?.afterSilence(SLOW_RESULT_MS, () => worker.reconnect());
+    const slow = worker?.afterSilence(SLOW_RESULT_MS);
     const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();

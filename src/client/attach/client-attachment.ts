@@ -9,6 +9,7 @@ import {
 import { BlockMeter, blockedText } from "../../portable/claims/block-meter.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
+import { SILENT_STREAM_FIX } from "../transport/idle-timeout.ts";
 import type { AttachmentCalls, AttachmentLink } from "./attachment-calls.ts";
 import { AttachmentRenewer, type AttachmentRenewerOptions } from "./attachment-renewer.ts";
 import { LEADERSHIP } from "./client-grant.ts";
@@ -246,5 +247,5 @@ export class ClientAttachment {
 
 function slowOpeningError(): HedgerowError {
   const problem = "the attachment's stream has not opened in time";
-  return new HedgerowError("timeout", `${problem}: check the nodes, and let a proxy not buffer it`);
+  return new HedgerowError("timeout", `${problem}: ${SILENT_STREAM_FIX}`);
 }

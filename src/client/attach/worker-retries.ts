@@ -1,5 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { NodeAddresses } from "../transport/node-addresses.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
 
 /** Milliseconds after which a worker sends its results or `Detach` again, beside the slow request. The keys wait meanwhile. */
@@ -21,20 +22,14 @@ const MISROUTED_RECONNECT_MS = 100;
 
 type Method = "attach" | "renewAttachment" | "watchAttachment" | "finishDeliveries" | "detach";
 
-/** Gives later requests new connections, unless that was done within `minIntervalMs`. Default: a second. */
-export type Reconnect = (minIntervalMs?: number) => void;
-
-/**
- * Gets a worker's calls past the nodes behind its balancer that are paused, are stopping, or lack `--workers`. See
- * "Workers" in DESIGN.md.
- */
+/** Gets a worker's calls past nodes that are paused, are stopping, or lack `--workers`. See "Workers" in DESIGN.md. */
 export class WorkerRetries {
   /** The methods whose last call has failed, each with the time of its first failure in a row. */
   readonly #failing = new Map<Method, { readonly since: number; readonly isMisrouted: boolean }>();
 
   constructor(
     private readonly clock: Clock,
-    readonly reconnect: Reconnect = () => {},
+    readonly addresses: NodeAddresses,
   ) {}
 
   /** Counts a failure that another node may not have. Returns false if it is another failure, or if it is time to report it. */
@@ -43,7 +38,9 @@ export class WorkerRetries {
     if (!misrouted && !mayRepeat(error, "read") && error.code !== "claim_lost") return false;
     const since = this.#failing.get(method)?.since ?? this.clock.now();
     this.#failing.set(method, { since, isMisrouted: misrouted });
-    this.reconnect(misrouted ? MISROUTED_RECONNECT_MS : undefined);
+    const { addresses } = this;
+    addresses.reconnect(addresses.current, misrouted ? MISROUTED_RECONNECT_MS : undefined);
+    if (misrouted) addresses.leave(addresses.current); // after a transient error the call itself has done so
     return this.#isRecent(since);
   }
 
@@ -62,14 +59,20 @@ export class WorkerRetries {
     for (const method of this.#failing.keys()) if (method !== "attach") this.onSuccess(method);
   }
 
-  /** Calls `onSilence` after `ms`. A busy process waits as long again, since it may only not have read the response. */
-  afterSilence(ms: number, onSilence: () => void): Pick<Timer, "cancel"> {
-    const { clock } = this;
+  /**
+   * Times a request that is about to be sent. After `ms`, later requests get the next address or a new connection, and
+   * `onSilence` is called. A busy process waits as long again, since it may only not have read the response.
+   */
+  afterSilence(ms: number, onSilence?: () => void): Pick<Timer, "cancel"> {
+    const { clock, addresses } = this;
+    const url = addresses.current;
     const wait = (): Timer => {
       const lateAt = clock.now() + ms + BUSY_MS;
       return clock.schedule(ms, () => {
-        if (clock.now() > lateAt) timer = wait();
-        else onSilence();
+        if (clock.now() > lateAt) return void (timer = wait());
+        addresses.reconnect(url);
+        addresses.leave(url);
+        onSilence?.();
       });
     };
     let timer = wait();
@@ -77,7 +80,7 @@ export class WorkerRetries {
   }
 
   /**
-   * Calls `send`, and again on a new connection after each `slowMs(delayMs, …)`. Ends like the
+   * Calls `send`, and again elsewhere after each `slowMs(delayMs, …)`. Ends like the
    * first call that ends. The others go on, and `onUnused` gets their responses.
    */
   race<T>(delayMs: number, send: () => Promise<T>, onUnused?: (response: T) => void): Promise<T> {
@@ -90,10 +93,7 @@ export class WorkerRetries {
         settle(value);
       };
       const attempt = (earlier: number) => {
-        timer = this.afterSilence(slowMs(delayMs, earlier), () => {
-          this.reconnect();
-          attempt(earlier + 1);
-        });
+        timer = this.afterSilence(slowMs(delayMs, earlier), () => attempt(earlier + 1));
         send().then(
           (response) => (hasEnded ? onUnused?.(response) : end(resolve, response)),
           (error: unknown) => end(reject, error),

@@ -1,12 +1,13 @@
 import { checkLoopStart } from "../../api/checks/topics.ts";
 import type { Subscription, TopicMessage } from "../../api/topics.ts";
-import { errorFields, type HedgerowError } from "../../errors.ts";
+import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
 import type { SubscribeResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { CallOptions, Clock } from "../../runtime/runtime.ts";
 import type { Calls } from "../transport/calls.ts";
-import { withFix } from "../transport/connection.ts";
+import { isBareTimeout, withFix } from "../transport/connection.ts";
+import { SILENT_STREAM_FIX } from "../transport/idle-timeout.ts";
 import { subscribe } from "../transport/subscribe.ts";
 
 export interface ClientTopicsOptions {
@@ -96,7 +97,9 @@ class ClientSubscription implements Subscription, AsyncIterator<TopicMessage, un
       this.#keep(await this.#responses.next());
     } catch (error) {
       this.#end();
-      throw error;
+      if (!isBareTimeout(error)) throw error;
+      const message = `${messageOf(error)}: ${SILENT_STREAM_FIX}`;
+      throw new HedgerowError("timeout", message, { cause: error });
     }
   }
 

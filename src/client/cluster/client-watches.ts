@@ -7,7 +7,7 @@ import type {
   WatchBatch,
   WatchOptions,
 } from "../../api/watches.ts";
-import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
+import { type ErrorCode, errorFields, HedgerowError, messageOf } from "../../errors.ts";
 import type { Entry, WatchLogResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
@@ -38,6 +38,12 @@ import { batchFromWire, entryFromWire } from "./from-wire.ts";
 /** Milliseconds before a watch begins again after `overloaded` or a failed read. Each has used up its own retries. */
 const RESTART_PAUSE_MS = 1_000;
 
+/** The failed openings of a watch that get a warning. They may last for ever, although other calls work. */
+const LOGGED_PROBLEMS: Partial<Record<ErrorCode, string>> = {
+  overloaded: "a node has refused a watch",
+  timeout: "a watch has no response",
+};
+
 export interface ClientWatchesOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -54,15 +60,15 @@ type PositionRead = "initial" | "new versions" | "erased";
 export class ClientWatches {
   readonly #calls: Calls;
   readonly #client: HedgerowClient;
-  /** Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning. */
-  #isRefusalLogged = false;
-  /** The same for a read that has failed. */
+  /** The codes that were logged since a watch last opened. So many watches share one warning. */
+  readonly #loggedCodes = new Set<ErrorCode>();
+  /** Whether a failed read was logged since then. */
   #isOutageLogged = false;
   /** Whether a node responds to Status. null before the first call, and after each failed one. */
   #addressCheck: Promise<boolean> | null = null;
 
   constructor(private readonly options: ClientWatchesOptions) {
-    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRetry(error) });
     this.#client = watchingClient(this.#calls);
   }
 
@@ -239,14 +245,15 @@ export class ClientWatches {
   }
 
   readonly #onOpened = (): void => {
-    this.#isRefusalLogged = false;
+    this.#loggedCodes.clear();
     this.#isOutageLogged = false;
   };
 
-  #logRefusal(error: HedgerowError): void {
-    if (error.code !== "overloaded" || this.#isRefusalLogged) return;
-    this.#isRefusalLogged = true;
-    this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
+  #logRetry(error: HedgerowError): void {
+    const problem = LOGGED_PROBLEMS[error.code];
+    if (problem === undefined || this.#loggedCodes.has(error.code)) return;
+    this.#loggedCodes.add(error.code);
+    this.options.logger.warn(`${problem}: trying again`, errorFields(error));
   }
 }
 

@@ -116,11 +116,6 @@ export class Calls {
     this.watches = new WatchOpener({ clock, graceMs, shutdown, addresses, retrier, sender });
   }
 
-  /** URL of the node that gets the next call. */
-  get currentUrl(): string {
-    return this.addresses.current;
-  }
-
   /** Returns a `Calls` with other options. Unless `urls` differ, both call the same node. */
   with(changed: Partial<CheckedClientOptions>): Calls {
     const addresses = changed.urls === undefined ? this.addresses : new NodeAddresses(changed.urls);

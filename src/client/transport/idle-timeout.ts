@@ -5,6 +5,9 @@ import type { HttpClient } from "./http-client.ts";
 
 /** Milliseconds without a byte after which a stream is broken. Nodes send a heartbeat after 8 quiet seconds. */
 export const IDLE_TIMEOUT_MS = 12_000;
+/** A client cannot tell a silent node from a proxy that holds a stream back. */
+export const SILENT_STREAM_FIX =
+  "see `hedgerow doctor`, and let no proxy buffer streams (nginx: proxy_buffering off)";
 
 /**
  * An HTTP client for streams with heartbeats, which fails with `timeout` if the node falls silent. It counts bytes,
@@ -39,5 +42,5 @@ export function withIdleTimeout(
 
 function idleError(url: string, idleMs: number): HedgerowError {
   const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1_000} s`;
-  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+  return new HedgerowError("timeout", `${problem}: ${SILENT_STREAM_FIX}`);
 }

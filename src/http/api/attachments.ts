@@ -129,6 +129,6 @@ function narrowedError(): HedgerowError {
 function serverOf({ attachServer }: ClientParts): AttachServer {
   if (attachServer !== null) return attachServer;
   const message =
-    "this node accepts no attached processes: start it with `hedgerow serve --attach`, or for actors with `--state-prefix PREFIX`, and behind a load balancer also with `--workers`";
+    "this node accepts no attached processes: start it with `hedgerow serve --attach`, or for actors with `--state-prefix PREFIX`, and for several addresses or a load balancer also with `--workers`";
   throw new HedgerowError("not_supported", message);
 }

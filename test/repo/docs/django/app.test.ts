@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
+import { freePort } from "../../../kit/ports.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { enableTls } from "../../../kit/postgres/services.ts";
 import { ROOT } from "../manual.ts";
@@ -157,6 +158,15 @@ queue_call(Bell, 1, Bell.start)`;
   expect(await shop.shell(calls, 1)).toContain("is SQLite, and queues no calls: use PostgreSQL");
   await untilPrinted(dev, "the bell rings");
   expect(await stop(dev)).toBe(0);
+});
+
+shopTest("a worker and its callers take several addresses, of which one is down", async (shop) => {
+  const urls = [`http://127.0.0.1:${freePort()}`, (await shop.startNode()).url];
+  shop.env.HEDGEROW_SERVER = urls.join(",");
+  const worker = await shop.startWorker();
+  await shop.append("mysite/settings.py", `HEDGEROW = {"SERVER": ${JSON.stringify(urls)}}`);
+  await shop.shell("from hedgerow.django import cluster; cluster.put('a', 'b')");
+  expect(await stop(worker)).toBe(0);
 });
 
 shopTest("a worker warns at its start if the nodes use another database", async (shop) => {

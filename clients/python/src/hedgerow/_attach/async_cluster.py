@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, S
 from functools import partial
 from typing import Any, Self
 
-from .._arguments import Seconds, check_background, check_callable, check_count, check_type, seconds_of
+from .._arguments import Seconds, check_background, check_callable, check_count, check_type, seconds_of, texts_of
 from .._async_cluster import AsyncCluster
 from .._batches.iterators import AsyncStream
 from .._from_wire import members_of
@@ -35,7 +35,7 @@ from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, Owne
 
 
 def attach_async(
-    address: str,
+    address: str | Sequence[str],
     *,
     on_send: Callable[[bytes, LeaderMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
@@ -75,10 +75,11 @@ def attach_async(
     check_stream_handlers(is_async=True, **stream_handlers)
     handlers |= {name: partial(serve, handler) for name, handler in stream_handlers.items()}
     steps = step_handlers_of(key_states, actors, is_async=True)
-    check_type(bool, close_on_signal=close_on_signal)
-    connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
+    check_type(bool, share_requests=share_requests, close_on_signal=close_on_signal)
+    urls = urls_of(address, may_be_worker=bool(steps) and not handlers)
+    connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
     wait = attach_wait_of(attach_timeout, background)
-    node = AsyncAttachedCluster(connection, timeout, wait, handlers, steps, on_gap, on_ephemeral_lost, TaskRunner())
+    node = AsyncAttachedCluster(connections, timeout, wait, handlers, steps, on_gap, on_ephemeral_lost, TaskRunner())
     if close_on_signal:
         node._close_on_signal()
     return node
@@ -95,19 +96,14 @@ def given(**functions: Any) -> dict[str, Any]:
     return {name: function for name, function in functions.items() if function is not None}
 
 
-def connection_to(
-    address: str,
-    token: Token,
-    ca_file: File | None,
-    cert_file: File | None,
-    key_file: File | None,
-    share_requests: bool,
-) -> Connection:
-    if not isinstance(address, str) or "," in address:
-        fix = 'pass only the URL of the node beside this process, such as "http://127.0.0.1:9090"'
-        raise (ValueError if isinstance(address, str) else TypeError)(f"a process attaches to one node: {fix}")
-    check_type(bool, share_requests=share_requests)
-    return Connection(address, token, ca_file, cert_file, key_file, share_requests)
+def urls_of(address: str | Sequence[str], *, may_be_worker: bool) -> Sequence[str]:
+    urls = [address] if isinstance(address, str) else texts_of("address", address)
+    if not urls:
+        raise ValueError('address is empty: pass a URL such as "http://127.0.0.1:9090"')
+    if len(urls) > 1 and not may_be_worker:
+        problem = "only a worker, which has actors or key_states and no other handler, takes several addresses"
+        raise ValueError(f"{problem}: pass only the URL of the node beside this process")
+    return urls
 
 
 def lookup_request(key: str, count: int, for_reading: bool) -> pb.LookUpSharderRequest:
@@ -122,7 +118,7 @@ class AsyncAttachedCluster(AsyncCluster):
 
     def __init__(
         self,
-        connection: Connection,
+        connections: Sequence[Connection],
         timeout: Seconds | None,
         attach_timeout: AttachWait,
         handlers: Mapping[str, Callable[[Any, Any], object]],
@@ -134,13 +130,13 @@ class AsyncAttachedCluster(AsyncCluster):
     ) -> None:
         """`facade` is the client that the handlers get, if it is not this one."""
         work = runner.work if isinstance(runner, TaskRunner) else None
-        super().__init__(Calls([connection], timeout), on_ephemeral_lost, work)
+        super().__init__(Calls(connections, timeout), on_ephemeral_lost, work)
         self._attach_timeout = attach_timeout
         self._fork_guard = ForkGuard()
         self._facade = facade or self
         by_name = {name: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(
-            self._facade, self._calls, connection, by_name, step_handlers, on_gap, runner, self._task_failures
+            self._facade, self._calls, by_name, step_handlers, on_gap, runner, self._task_failures
         )
 
     put = refusing_none_fence(AsyncCluster.put)

@@ -14,7 +14,7 @@ from .._runtime.signal import Signal
 from .._runtime.timers import sleep, time_limit
 from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._transport.connection import Connection
-from .._transport.retry_rules import is_outcome_unknown
+from .._transport.retry_rules import is_outcome_unknown, is_transient
 from .._transport.service import Service
 from .grant import Grant
 from .grants import Grants
@@ -58,7 +58,6 @@ class Attachment:
     def __init__(
         self,
         calls: Calls,
-        connection: Connection,
         retries: WorkerRetries,
         node: pb.AttachResponse,
         listener: AttachmentListener,
@@ -74,10 +73,9 @@ class Attachment:
             self._send_results, partial(self._on_error, "finish"), partial(retries.is_searching, "finish")
         )
         self.calls = calls
-        self._connection = connection
         self._retries = retries
         retries.forget("renew", "watch", "finish")
-        self._shortcut = SocketShortcut(connection)
+        self._shortcuts = {connection: SocketShortcut(connection) for connection in calls.connections}
         self._listener = listener
         self._leader = ""
         self._renewed_at = now()
@@ -105,7 +103,8 @@ class Attachment:
         self.grants.close(reason.message)
         self.ended.abort(reason)
         self.results.close()
-        self._shortcut.close()
+        for shortcut in self._shortcuts.values():
+            shortcut.close()
         for task in self._tasks:
             task.cancel()
 
@@ -142,13 +141,15 @@ class Attachment:
 
     async def _keep_renewing(self) -> None:
         """Starts a renewal when one is due. A slow renewal delays the next by at most a quarter of the interval."""
+        called = self.calls.connection
         while True:
             if self.node.is_worker and now() >= self._renewed_at + UNRENEWED_LEASES * self.lease:
                 # The home may be paused, and the other nodes then cannot say that the attachment has ended.
                 problem = "no renewal has succeeded for two leases: check the nodes and the network"
                 return self._on_error("renew", HedgerowError("claim_lost", problem))
             if self.node.is_worker and self._sequence > self.grants.applied:
-                self._connection.reconnect()
+                self._retries.leave_silent(called)
+            called = self.calls.connection
             self._renewed.clear()
             self._start(self._renew())
             if await wait_for_event(self._renewed, max(self._renew_after / 4, _MIN_RENEWAL_INTERVAL)):
@@ -199,9 +200,9 @@ class Attachment:
         await self._renewed.wait()  # the node must know the roles
         failures = unopened = 0
         while True:
-            heard_at = now()
+            heard_at, connection = now(), self.calls.connection
             try:
-                async with aclosing(self._watch(unopened)) as stream:
+                async with aclosing(self._watch(connection, unopened)) as stream:
                     async for response in stream:
                         heard_at = now()
                         if response.members:
@@ -214,6 +215,8 @@ class Attachment:
                             self.is_stream_open = True
                         self._accept(response)
             except HedgerowError as error:
+                if is_transient(error):
+                    self.calls.fail_over(connection)
                 is_cut = is_outcome_unknown(error)
                 cause = self._blocked_error(error, heard_at, "the stream has ended") if is_cut else error
                 self._on_error("watch", cause)
@@ -227,16 +230,16 @@ class Attachment:
             await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
             failures += 1
 
-    async def _watch(self, unopened: int) -> AsyncGenerator[pb.WatchAttachmentResponse]:
+    async def _watch(self, connection: Connection, unopened: int) -> AsyncGenerator[pb.WatchAttachmentResponse]:
         """Yields the responses of one stream. Raises when it ends. `unopened` counts the failed openings before it."""
         # A later stream replaces an earlier one, so a worker ends a slow opening instead of waiting beside it.
         opening_time = min(slow_time(SLOW_OPENING, unopened), WORKER_IDLE_TIMEOUT)
         first, idle = (opening_time, WORKER_IDLE_TIMEOUT) if self.node.is_worker else (self.lease, self.lease)
-        async with aclosing(self._shortcut.watch(self._next_watch_request(), first, idle)) as stream:
+        async with aclosing(self._shortcuts[connection].watch(self._next_watch_request(), first, idle)) as stream:
             async for response in stream:
                 yield response
         request = self._next_watch_request()
-        async with aclosing(self._connection.stream(Service.watch_attachment, request, first, idle)) as stream:
+        async with aclosing(connection.stream(Service.watch_attachment, request, first, idle)) as stream:
             async for response in stream:
                 yield response
 
@@ -265,7 +268,7 @@ class Attachment:
         await (self._retries.race(SLOW_RESULT, send) if self.node.is_worker else send())
 
     async def _finish(self, request: pb.FinishDeliveriesRequest) -> None:
-        if not await self._shortcut.send(request, self.lease / 4):
+        if not await self._shortcuts[self.calls.connection].send(request, self.lease / 4):
             await self.calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
     def _blocked_error(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:

@@ -5,7 +5,7 @@ import builtins
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import partial
@@ -27,7 +27,7 @@ from .._transport.connection import Connection, File
 from .._transport.service import Service
 from .._transport.token_source import Token
 from .._types import Member
-from .async_cluster import AsyncAttachedCluster, attach_wait_of, connection_to, given, lookup_request
+from .async_cluster import AsyncAttachedCluster, attach_wait_of, given, lookup_request, urls_of
 from .fences import refusing_none_fence
 from .process import AttachWait
 from .runners import ThreadRunner
@@ -43,7 +43,7 @@ _HANDLER_START_DELAY = 0.05
 
 
 def attach(
-    address: str,
+    address: str | Sequence[str],
     *,
     on_send: Callable[[bytes, LeaderMessage[threading.Event]], HandlerReply] | None = None,
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
@@ -80,8 +80,8 @@ def attach(
             node.wait_closed()
 
     Args:
-        address: URL of the HTTP listener of the one node beside this process, or of a load balancer before nodes with
-            `--workers`.
+        address: URL of the HTTP listener of the one node beside this process. A worker may pass a load balancer's
+            URL, or a list of URLs.
         on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
@@ -112,11 +112,12 @@ def attach(
     check_stream_handlers(is_async=False, **stream_handlers)
     steps = step_handlers_of(key_states, actors, is_async=False)
     check_count(1, max_handler_threads=max_handler_threads)
-    check_type(bool, close_on_signal=close_on_signal)
-    connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
+    check_type(bool, share_requests=share_requests, close_on_signal=close_on_signal)
+    urls = urls_of(address, may_be_worker=bool(steps) and not (handlers or stream_handlers))
+    connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
     wait = attach_wait_of(attach_timeout, background)
     node = AttachedCluster(
-        connection,
+        connections,
         timeout,
         wait,
         max_handler_threads,
@@ -155,7 +156,7 @@ class AttachedCluster(Cluster):
 
     def __init__(
         self,
-        connection: Connection,
+        connections: Sequence[Connection],
         timeout: Seconds | None,
         attach_timeout: AttachWait,
         max_handler_threads: int,
@@ -176,7 +177,7 @@ class AttachedCluster(Cluster):
         handlers = handlers | {name: partial(self._serve_stream, each) for name, each in stream_handlers.items()}
         super().__init__(
             AsyncAttachedCluster(
-                connection,
+                connections,
                 timeout,
                 attach_timeout,
                 {name: prepare(handler) for name, handler in handlers.items()},

@@ -19,7 +19,6 @@ from .._runtime.timers import sleep
 from .._tasks import Background, BackgroundGroup
 from .._transport.block_meter import is_caused_by_block
 from .._transport.calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
-from .._transport.connection import Connection
 from .._transport.retry_rules import is_transient
 from .._transport.service import Service
 from .._types import Member
@@ -32,7 +31,7 @@ from .handler_call import Handler
 from .observers import Observers
 from .outage_log import OutageLog
 from .owned_notifier import OwnedNotifier
-from .roles import Role, Roles, no_fence_error
+from .roles import Role, Roles, no_fence_error, sidecar_error
 from .runners import HandlerRunner
 from .shards import shard_of
 from .step_handlers import StepHandler
@@ -61,7 +60,6 @@ class AttachedProcess:
         self,
         node: object,
         calls: Calls,
-        connection: Connection,
         handlers: Mapping[str, Handler],
         step_handlers: Mapping[str, StepHandler],
         on_gap: Callable[[], object] | None,
@@ -70,9 +68,9 @@ class AttachedProcess:
     ) -> None:
         self.members: tuple[Member, ...] = ()
         self._calls = calls
-        self._connection = connection
+        self._addresses = ", ".join(connection.address for connection in calls.connections)
         self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
-        self._roles = Roles(connection.address, handlers, bool(step_handlers), self._renew_soon)
+        self._roles = Roles(self._addresses, handlers, bool(step_handlers), self._renew_soon)
         self._dispatcher = Dispatcher(node, handlers, step_handlers, runner)
         declarations = [handler.declaration for handler in step_handlers.values()]
         self._state_handlers = pb.StateHandlers(handlers=declarations) if declarations else None
@@ -98,7 +96,7 @@ class AttachedProcess:
         self._was_complete = False
         """Whether a renewal has shown that the node serves all work of the process."""
         self._unserved = ""
-        self._outages = OutageLog(connection.address)
+        self._outages = OutageLog(self._addresses)
         self._retries = WorkerRetries(calls)
         self._closed = Signal()
         self._drain_timeout: float = _DRAIN_TIMEOUT
@@ -119,6 +117,11 @@ class AttachedProcess:
     def _is_worker(self) -> bool:
         """Stays true once a node has made the process a worker."""
         return self._attachment is not None and self._attachment.node.is_worker
+
+    @property
+    def _needs_workers(self) -> bool:
+        """Whether only a node with `--workers` may take the process."""
+        return self._is_worker or len(self._calls.connections) > 1
 
     async def attach(self, wait: AttachWait) -> None:
         """Waits for the first attachment, or attaches in the background. Deliveries await `start_handlers`."""
@@ -144,9 +147,9 @@ class AttachedProcess:
         if not self._settled.is_set():
             if (tolerated := self._retries.last_error("attach")) is not None and is_misrouted(tolerated):
                 raise tolerated
-            problem = f"{self._connection.address} did not respond in time"
+            problem = f"{self._addresses} did not respond in time"
             silence = f"{problem}: check that its node runs, or raise attach_timeout"
-            last = self._outages.last_error or tolerated
+            last = self._outages.last_error or self._retries.last_error("watch") or tolerated
             raise HedgerowError("unavailable", silence if last is None else last.message) from last
 
     def start_handlers(self) -> None:
@@ -295,8 +298,8 @@ class AttachedProcess:
             logger.debug("a call has failed, and is retried: %s", error)
 
     def _tolerates(self, call: AttachmentCall, error: HedgerowError) -> bool:
-        """Whether another node behind the address may serve the call, so that its failure is not reported yet."""
-        if self._is_worker:
+        """Whether another node may serve the call, so that its failure is not reported yet."""
+        if self._needs_workers:
             return self._retries.tolerates(call, error)
         is_starting = (call == "attach" and error.code != "wrong_node") or not self._settled.is_set()
         may_be_misrouted = self._roles.suit_worker and is_starting and is_misrouted(error)
@@ -336,7 +339,7 @@ class AttachedProcess:
                 try:
                     attachment, began = await self._attach_once(), now()
                     await attachment.ended.wait()
-                    self._connection.set_attachment(None)
+                    self._set_attachment(None)
                     if now() - began > min(attachment.lease, _ATTACH_TIMEOUT):
                         failures = 0
                     await attachment.grants.unused.wait()
@@ -361,18 +364,17 @@ class AttachedProcess:
         if self._is_worker:
             request.was_worker = True
         send = partial(self._calls.attempt, Service.attach, request, _ATTACH_TIMEOUT)
-        node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._is_worker else send())
+        node = await (self._retries.race(SLOW_OPENING, send, self._detach_unused) if self._needs_workers else send())
         if not node.attachment or node.lease is None:
             raise HedgerowError(
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
-        if self._is_worker and not node.is_worker:
+        if self._needs_workers and not node.is_worker:
             await self._detach_unused(node)
-            fix = "give all nodes --workers, or restart the process"
-            raise HedgerowError("not_supported", f"this process is a worker, but {node.name} takes none: {fix}")
-        self._connection.set_attachment(node.attachment)
+            raise sidecar_error(node.name, len(self._calls.connections) > 1)
+        self._set_attachment(node.attachment)
         self._tasks.restart_counts()
-        self._attachment = Attachment(self._calls, self._connection, self._retries, node, self)
+        self._attachment = Attachment(self._calls, self._retries, node, self)
         for unsupported in self._roles.unsupported_errors(node):
             self._report(unsupported)
         return self._attachment
@@ -393,8 +395,12 @@ class AttachedProcess:
                 logger.warning("the process was not detached, so its node waits for the lease: %s", cause)
         finally:
             attachment.end(closed_error())
-            self._connection.set_attachment(None)
+            self._set_attachment(None)
         await attachment.wait_stopped()
+
+    def _set_attachment(self, id: str | None) -> None:
+        for connection in self._calls.connections:
+            connection.set_attachment(id)
 
     def _renew_soon(self) -> None:
         if self._attachment is not None:

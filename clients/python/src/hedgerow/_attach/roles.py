@@ -122,6 +122,15 @@ def worker_error(what: str) -> HedgerowError:
     return HedgerowError("not_supported", f"{what} needs a sidecar, but the nodes have --workers: {fix}")
 
 
+def sidecar_error(node: str, has_several_addresses: bool) -> HedgerowError:
+    """The error of a process that must be a worker, at a node without `--workers`."""
+    subject, other_fix = "this process", "restart the process"
+    if has_several_addresses:
+        subject, other_fix = "a process with several addresses", "pass only the URL of the node beside this process"
+    fix = f"give all nodes --workers, or {other_fix}"
+    return HedgerowError("not_supported", f"{subject} is a worker, but {node} takes none: {fix}")
+
+
 def no_fence_error() -> HedgerowError:
     fix = "keep the value in the actor's state, or take a lock and fence the write with that"
     return HedgerowError("not_supported", f"owned: a worker owns no key, so its step has no fence: {fix}")

@@ -13,7 +13,7 @@ from .._runtime.timers import time_limit
 from .._transport.connection import Connection, is_loopback
 from .._transport.envelopes import END_OF_STREAM, envelope_of, take_envelope
 from .._transport.service import STREAM_TYPE
-from .._transport.wire_errors import connection_error, end_of_stream_error, interrupted_error
+from .._transport.wire_errors import end_of_stream_error, interrupted_error, silent_stream_error
 
 _Socket = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Read = Callable[[], Awaitable[bytes]]
@@ -54,8 +54,8 @@ class SocketShortcut:
         try:
             async with time_limit(first_timeout):
                 opened = await self._open_stream(request) if self._is_usable else None
-        except TimeoutError as error:
-            raise connection_error(address, error) from None
+        except TimeoutError:
+            raise silent_stream_error(address) from None
         if opened is None:
             return
         read, writer = opened
@@ -70,8 +70,8 @@ class SocketShortcut:
                 if flags == END_OF_STREAM:
                     raise end_of_stream_error(address, message)
                 yield pb.WatchAttachmentResponse.from_binary(message)
-        except TimeoutError as error:
-            raise connection_error(address, error) from None
+        except TimeoutError:
+            raise silent_stream_error(address) from None
         except (*_SOCKET_ERRORS, ValueError) as error:
             raise interrupted_error(address, error) from None
         finally:

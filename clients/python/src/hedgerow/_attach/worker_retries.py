@@ -1,4 +1,4 @@
-"""Gets a worker's calls past the nodes behind its balancer that are paused, are stopping, or lack `--workers`."""
+"""Gets a worker's calls past nodes that are paused, are stopping, or lack `--workers`."""
 
 import asyncio
 import itertools
@@ -9,6 +9,7 @@ from .._errors import HedgerowError
 from .._runtime.clock import now
 from .._runtime.timers import wait_all
 from .._transport.calls import Calls
+from .._transport.connection import Connection
 from .._transport.retry_rules import is_transient
 
 SLOW_RESULT = 0.25
@@ -53,6 +54,7 @@ class WorkerRetries:
         """Counts a failure that another node may not have. False for any other, and when it is time to report it."""
         if is_misrouted(error):
             self._calls.connection.reconnect(_MISROUTED_RECONNECT_INTERVAL)
+            self._calls.fail_over(self._calls.connection)  # after a transient error the call itself has done so
         elif is_transient(error) or error.code == "claim_lost":
             self._calls.connection.reconnect()
         else:
@@ -60,6 +62,11 @@ class WorkerRetries:
         since = self._failing[call].since if call in self._failing else now()
         self._failing[call] = run = _FailureRun(since, error)
         return run.is_recent
+
+    def leave_silent(self, connection: Connection) -> None:
+        """Gives later requests the next address, or a new connection."""
+        connection.reconnect()
+        self._calls.fail_over(connection)
 
     def is_searching(self, call: AttachmentCall) -> bool:
         """Whether the next attempt needs no back-off, since the last one has only reached the wrong node."""
@@ -79,7 +86,7 @@ class WorkerRetries:
         send: Callable[[], Awaitable[Response]],
         on_unused: Callable[[Response], Awaitable[None]] | None = None,
     ) -> Response:
-        """Calls `send`, and again on a new connection after each `slow_time` that begins with `delay`.
+        """Calls `send`, and again elsewhere after each `slow_time` that begins with `delay`.
 
         Ends like the first call that ends. The others go on, and `on_unused` gets their responses.
         """
@@ -99,10 +106,11 @@ class WorkerRetries:
 
         try:
             for earlier in itertools.count():
+                connection = self._calls.connection
                 self._calls.start_task(attempt())
                 if await _is_done_in_time(outcome, slow_time(delay, earlier)):
                     break
-                self._calls.connection.reconnect()
+                self.leave_silent(connection)
             return outcome.result()
         finally:
             if not outcome.cancel():

@@ -122,7 +122,7 @@ class Calls:
         """The current address."""
         self.in_progress: set[object] = set()
         """The calls for which `close` waits."""
-        self._connections = connections
+        self.connections = connections
         for connection in connections:
             # A request that arrives while the node closes its port is reset, and its outcome is unknown.
             connection.on_stopping = partial(self.fail_over, connection)
@@ -197,11 +197,11 @@ class Calls:
 
     def unused_copy(self) -> Calls:
         """Returns calls with the same options, and without any state."""
-        connections = [connection.unused_copy() for connection in self._connections]
+        connections = [connection.unused_copy() for connection in self.connections]
         return Calls(connections, None if self.has_default_timeout else self.timeout)
 
     def has_called(self) -> bool:
-        return any(connection.has_called for connection in self._connections)
+        return any(connection.has_called for connection in self.connections)
 
     def timeout_of(self, given: Seconds | None) -> float:
         return self.timeout if given is None else seconds_of("timeout", given, maximum=MAX_DURATION)
@@ -232,19 +232,19 @@ class Calls:
             self.connection = self.connection_after(failed)
 
     def connection_after(self, connection: Connection) -> Connection:
-        return self._connections[(self._connections.index(connection) + 1) % len(self._connections)]
+        return self.connections[(self.connections.index(connection) + 1) % len(self.connections)]
 
     def withdraw(self, wait_id: str) -> bool:
         """Whether the acquisition is in a queue or batch, where CancelWait cannot reach it. It is sent no further."""
-        return any(connection.withdraw(wait_id) for connection in self._connections)
+        return any(connection.withdraw(wait_id) for connection in self.connections)
 
     def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
         """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
-        return remaining if len(self._connections) == 1 else share_of(remaining, wait)
+        return remaining if len(self.connections) == 1 else share_of(remaining, wait)
 
     def retry_delay(self, error: HedgerowError, earlier_failures: int) -> float:
         """Seconds before the next attempt. The first round over the addresses has no back-off."""
-        backoff_step = earlier_failures + 1 - len(self._connections)
+        backoff_step = earlier_failures + 1 - len(self.connections)
         return max(error.retry_delay, 0 if backoff_step < 0 else backoff(backoff_step, FIRST_PAUSE, LONGEST_PAUSE))
 
     async def close(self) -> None:
@@ -255,7 +255,7 @@ class Calls:
         self.closed.abort(closed_error())
         self.blocks.stop()
         await self._end_tasks()
-        for connection in self._connections:
+        for connection in self.connections:
             await connection.close()
 
     async def _end_tasks(self) -> None:
@@ -301,7 +301,7 @@ class Calls:
         """With one address a duplicate leaves when a client with several would call the next."""
         timeout = self._next_timeout(call)
         lacks_duplicates = call.idempotency == "at_most_once" or type(call.request) in _NEVER_DUPLICATED
-        if not call.has_one_duplicate and (len(self._connections) > 1 or lacks_duplicates):
+        if not call.has_one_duplicate and (len(self.connections) > 1 or lacks_duplicates):
             return self.attempt(call.method, call.request, timeout)
         call.connection = self.connection
         duplicated = self._duplicated.of(asyncio.get_running_loop())  # the attempt checks for a fork
@@ -339,7 +339,7 @@ class Calls:
         if type(call.request) in _ORDER_DEPENDENT:
             return share_of(remaining)
         timeout = self.attempt_timeout(remaining, call.wait)
-        return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self._connections) > 1 else timeout
+        return min(timeout, _MAX_WRITE_ATTEMPT) if call.is_write and len(self.connections) > 1 else timeout
 
     def _accept[Response](self, call: _Call[Any, Response], response: Response) -> Response:
         """The response of each write is a reading of the log's clock."""

@@ -25,7 +25,7 @@ from .shared_requests import SharedRequests
 from .socket_client import check_no_proxy
 from .token_source import Token, TokenSource
 from .waiting_call import grace_of
-from .wire_errors import connection_error, stream_errors
+from .wire_errors import connection_error, silent_stream_error, stream_errors
 
 File = str | os.PathLike[str]
 
@@ -231,8 +231,8 @@ class Connection:
             async with time_limit(timeout):
                 with stream_errors(self.address):
                     return await step
-        except TimeoutError as error:
-            raise connection_error(self.address, error) from None
+        except TimeoutError:
+            raise silent_stream_error(self.address) from None
 
 
 def with_timeout(headers: Mapping[str, str], timeout: float) -> dict[str, str]:

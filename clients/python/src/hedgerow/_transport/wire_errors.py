@@ -118,6 +118,12 @@ def connection_error(address: str, cause: BaseException) -> HedgerowError:
     return interrupted_error(address, cause)
 
 
+def silent_stream_error(address: str) -> HedgerowError:
+    """A client cannot tell a silent node from a proxy that holds a stream back."""
+    fix = "see `hedgerow doctor`, and let no proxy buffer streams (nginx: proxy_buffering off)"
+    return HedgerowError("timeout", f"a stream from {address} has sent nothing in time: {fix}")
+
+
 def not_sent_error(address: str) -> HedgerowError:
     """The error of a call whose time has ended in the client's queue. `timeout` would mean an unknown outcome."""
     problem = f"the call to {address} was not sent in time, since this process was busy or blocked"

@@ -28,6 +28,7 @@ from .._transport.wire_errors import (
     end_of_stream_error,
     interrupted_error,
     response_error,
+    silent_stream_error,
 )
 from .feed_item import FeedItem
 from .freshness import StreamFreshness
@@ -302,7 +303,7 @@ class Feed:
             self._fail(self._timeout_error())
 
     def _timeout_error(self) -> HedgerowError:
-        return connection_error(self.connection.address, TimeoutError())
+        return silent_stream_error(self.connection.address)
 
     def _fail_streams(self, error: HedgerowError) -> StreamEnd:
         return fail_streams(self._calls, self.connection, error)

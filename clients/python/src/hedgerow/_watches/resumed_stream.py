@@ -12,7 +12,7 @@ from .._transport.connection import Connection
 from .._transport.retry_rules import as_outage, is_transient
 from .pending_headers import PendingHeaders
 from .stream_attempt import REOPEN, Pause, StreamAttempt, StreamEnd, fail_streams
-from .stream_kinds import StreamKind
+from .stream_kinds import TOPIC, StreamKind
 from .streams import Streams
 
 _MAX_UNAUTHENTICATED_REOPENS = 3
@@ -145,6 +145,7 @@ class ResumedStream[Response, Item](ABC):
     def _note_response(self) -> None:
         self._has_responded = True
         self.streams.end_warning("overloaded")
+        self.streams.end_warning("timeout")
         self._note_heartbeat()
 
     def _note_heartbeat(self) -> None:
@@ -178,5 +179,7 @@ class ResumedStream[Response, Item](ABC):
             self._give_up_at = math.inf  # the address is right
             self._has_reached_node |= error._is_from_node
             self.streams.warn_once("overloaded", "%s has refused a watch: %s", connection.address, error)
+        elif error.code == "timeout" and not self._has_responded and self._kind is not TOPIC:
+            self.streams.warn_once("timeout", "a watch has no response, and tries again: %s", error)
         assert self._give_up_at is not None
         return is_transient(error) and (pause == 0 or now() + pause < self._give_up_at)

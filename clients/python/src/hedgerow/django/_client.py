@@ -30,7 +30,7 @@ worker_clients: dict[int, Cluster] = {}
 @cache
 def _shared_client() -> Cluster:
     found = read_settings()
-    return connect(found.server, **found.client_options)
+    return connect(found.addresses, **found.client_options)
 
 
 def _offline() -> Any:

@@ -3,7 +3,7 @@
 import multiprocessing
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from typing import Any
 
@@ -15,12 +15,19 @@ from django.core.exceptions import ImproperlyConfigured
 class Settings:
     """Each field is a key of the setting, in lower case."""
 
-    server: str = field(default_factory=lambda: os.environ.get("HEDGEROW_SERVER") or "http://127.0.0.1:9090")
+    server: str | Sequence[str] = field(
+        default_factory=lambda: os.environ.get("HEDGEROW_SERVER") or "http://127.0.0.1:9090"
+    )
     token: Any = field(default_factory=lambda: os.environ.get("HEDGEROW_TOKEN") or None)
     options: Mapping[str, Any] = field(default_factory=dict)
     database: str = "default"
     schema: str = "hedgerow"
     threads: int = 8
+
+    @property
+    def addresses(self) -> Sequence[str]:
+        """A text may have several URLs with commas between them, as for the command line."""
+        return [url.strip() for url in self.server.split(",")] if isinstance(self.server, str) else self.server
 
     @property
     def client_options(self) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """A worker: runs the declared actors, cron jobs and tasks, with database connections as in a request."""
 
 import os
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -14,7 +14,7 @@ from ._settings import read_settings
 
 
 @contextmanager
-def running_worker(address: str, actors: Mapping[str, type], **options: Any) -> Generator[Cluster]:
+def running_worker(address: str | Sequence[str], actors: Mapping[str, type], **options: Any) -> Generator[Cluster]:
     """`options` are those of `connect`. Without actors the worker does not attach, so any node serves it."""
     client: Cluster
     if actors:

@@ -14,7 +14,7 @@ class ChannelLayer(HedgerowChannelLayer):
 
     def __init__(self, **config: Any) -> None:
         found = read_settings()
-        super().__init__(**{"addresses": found.server, **found.client_options, **config})
+        super().__init__(**{"addresses": found.addresses, **found.client_options, **config})
 
     async def _run(self, call: Callable[[], Coroutine[Any, Any, None]]) -> None:
         if not is_testing():

@@ -13,7 +13,10 @@ import { RecordingProxy } from "../../sharing/recording-proxy.ts";
 import { ATTACH, attachTo, serveAlone } from "./attach-kit.ts";
 
 test.each<[string, unknown, unknown]>([
-  ["the address is an array: give one URL", [NOBODY, NOBODY], {}],
+  ["takes several addresses: give only the URL of the node beside", [NOBODY, NOBODY], {}],
+  ["takes several addresses: give only the URL", [NOBODY, NOBODY], { onSend() {} }],
+  ["the address is an array: give a URL", [9090], {}],
+  ["addresses is empty", [], {}],
   ["is not a URL", "127.0.0.1:9090", {}],
   ['attach: no option "onkey": there are onSend,', NOBODY, { onkey() {} }],
   ['attach: no option "addresses"', NOBODY, { addresses: [NOBODY] }],

@@ -44,7 +44,7 @@ class Command(BaseCommand):
                 if mode == "dev":
                     stack.enter_context(self._running_node(actors))
                 connections.close_all()
-                worker = running_worker(found.server, actors, close_on_signal=True, **found.client_options)
+                worker = running_worker(found.addresses, actors, close_on_signal=True, **found.client_options)
                 client = stack.enter_context(worker)
                 self._check_inbox(client, list(actors))
                 self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")
@@ -58,8 +58,8 @@ class Command(BaseCommand):
     def _running_node(self, actors: Mapping[str, type]) -> Generator[None]:
         """Runs a test node, which ignores the variables of a real cluster, and stops even if this process is killed."""
         found = read_settings()
-        url, connection = urlsplit(found.server), connections[found.database]
-        if url.scheme != "http" or url.hostname not in ("127.0.0.1", "localhost"):
+        url, connection = urlsplit(found.addresses[0]), connections[found.database]
+        if len(found.addresses) > 1 or url.scheme != "http" or url.hostname not in ("127.0.0.1", "localhost"):
             fix = 'unset HEDGEROW_SERVER and HEDGEROW["SERVER"], or run `manage.py hedgerow worker`'
             raise CommandError(f"the project calls {found.server}, and not a node on this machine: {fix}")
         flags = ["--workers", f"--http-addr=127.0.0.1:{url.port or 80}", *(f"--state-prefix={p}" for p in actors)]

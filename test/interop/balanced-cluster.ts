@@ -70,9 +70,10 @@ export class BalancedCluster implements AsyncDisposable {
       }),
     );
     const hosts = [new URL(balancer.url).host];
+    const omitted = ["keepalive", "keepalive_timeout"];
     const ingress =
       proxy === "nginx"
-        ? starting.use(await RealProxy.start(proxy, { http: hosts, grpc: hosts }))
+        ? starting.use(await RealProxy.start(proxy, { http: hosts, grpc: hosts, omitted }))
         : null;
     const balanced = new BalancedCluster(cluster, balancer, places, ingress);
     for (const node of cluster.nodes) await balanced.useWhenReady(node);

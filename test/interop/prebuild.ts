@@ -10,6 +10,7 @@ import { preparePrograms } from "../values/programs.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
+import { COUNTER_DRIVERS } from "./counter-service/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
 import { LEDGER_DRIVERS } from "./ledger-trial/drivers.ts";
 import { JOB_DRIVERS } from "./many-jobs/drivers.ts";
@@ -33,6 +34,7 @@ const drivers = [
   DRIVERS,
   ATTACHED_DRIVERS,
   BULK_DRIVERS,
+  COUNTER_DRIVERS,
   COUNTING_FROM_RESPONSE,
   JOB_DRIVERS,
   LEDGER_DRIVERS,

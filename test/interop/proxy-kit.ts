@@ -1,4 +1,5 @@
-// Real proxies in front of real nodes, configured as in docs/reference/protocol.md. This file imports nothing from src.
+// Real proxies in front of real nodes, configured as in docs/reference/protocol.md. The configurations of nginx and HAProxy
+// are read from that page. This file imports nothing from src.
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { freePorts } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
+import { ManualConfiguration } from "./manual-proxies.ts";
 
 /** The listeners behind a proxy, each as `host:port`. */
 export interface Backends {
@@ -24,8 +26,10 @@ export interface Backends {
   readonly balancesConnections?: boolean;
   /** Whether HAProxy makes no health checks of the HTTP listeners, and uses each only after `setReady`. */
   readonly awaitsReadiness?: boolean;
-  /** The path of HAProxy's health checks. Default: it only connects. */
+  /** The path of HAProxy's health checks. Default: the manual's. */
   readonly healthPath?: string;
+  /** The beginnings of directives that nginx or HAProxy lacks, though the manual has them. */
+  readonly omitted?: readonly string[];
 }
 
 interface Ports {
@@ -52,34 +56,29 @@ const nginx: Program = {
   stop: "SIGTERM",
   drain: "SIGQUIT",
   command: (file, folder) => ["nginx", "-p", folder, "-e", "stderr", "-c", file],
-  config: ({ http, grpc, idleS, limitsBodies, otherPaths }, ports, folder) => {
-    // Otherwise nginx counts each idle timeout as a failure of the node.
-    const fails = idleS === undefined ? "" : " max_fails=0";
-    return `
-daemon off;
-user root;
-pid ${folder}/nginx.pid;
-error_log stderr crit;
-worker_shutdown_timeout 2s;
-events {}
-http {
+  config: ({ http, grpc, idleS, limitsBodies, otherPaths, omitted = [] }, ports, folder) => {
+    const manual = new ManualConfiguration("nginx")
+      .withNodes(http)
+      .without([...omitted, ...(limitsBodies ? ["client_max_body_size"] : [])])
+      .replace(/listen 80;/, `listen 127.0.0.1:${ports.http};`)
+      .replace(
+        /^http \{/m,
+        `http {
   access_log off;
   client_body_temp_path ${folder}/body; proxy_temp_path ${folder}/proxy;
   fastcgi_temp_path ${folder}/f; uwsgi_temp_path ${folder}/u; scgi_temp_path ${folder}/s;
   ${idleS === undefined ? "" : `proxy_read_timeout ${idleS}s; grpc_read_timeout ${idleS}s;`}
-  upstream hedgerow { ${lines(http, (each) => `server ${each}${fails};`)} }
   upstream hedgerow-grpc { ${lines(grpc, (each) => `server ${each};`)} }
-  server {
-    listen 127.0.0.1:${ports.http};
-    ${limitsBodies ? "" : "client_max_body_size 0;"}
-    ${otherPaths === undefined ? "" : `location / { ${otherPaths}; }`}
-    location /${otherPaths === undefined ? "" : "hedgerow.v1.HedgerowService/"} { proxy_pass http://hedgerow; proxy_set_header Host $host; }
-  }
   server {
     listen 127.0.0.1:${ports.grpc} http2;
     location / { grpc_pass grpc://hedgerow-grpc; }
-  }
-}`;
+  }`,
+      );
+    if (otherPaths !== undefined) {
+      const locations = `location / { ${otherPaths}; } location /hedgerow.v1.HedgerowService/ {`;
+      manual.replace(/location \/ \{\n/, `${locations}\n`);
+    }
+    return `daemon off; user root; pid ${folder}/nginx.pid; error_log stderr crit;\n${manual.text}`;
   },
 };
 
@@ -88,28 +87,22 @@ const haproxy: Program = {
   stop: "SIGTERM",
   drain: "SIGUSR1",
   command: (file) => ["haproxy", "-f", file],
-  config: (
-    { http, grpc, idleS = 50, balancesConnections, awaitsReadiness, healthPath },
-    ports,
-    folder,
-  ) => `
-global
-  stats socket ${folder}/admin.sock level admin
-  hard-stop-after 2s
-defaults
-  mode http
-  timeout connect 5s
-  timeout client ${idleS}s
-  timeout server ${idleS}s
-listen hedgerow
-  bind 127.0.0.1:${ports.http}
-  mode ${balancesConnections ? "tcp" : "http"}
-  ${healthPath === undefined ? "" : `option httpchk GET ${healthPath}`}
-${lines(http, (each, i) => `  server http${i} ${each} ${awaitsReadiness ? "disabled" : "check"}`)}
-listen hedgerow-grpc
+  config: (backends, ports, folder) => {
+    const { http, grpc, idleS, balancesConnections, awaitsReadiness, healthPath } = backends;
+    const manual = new ManualConfiguration("haproxy")
+      .withNodes(http)
+      .without(backends.omitted ?? [])
+      .replace(/^global$/m, `global\n  stats socket ${folder}/admin.sock level admin`)
+      .replace(/bind :80/, `bind 127.0.0.1:${ports.http}`);
+    if (idleS !== undefined) manual.replace(/(timeout (?:client|server)) \w+/g, `$1 ${idleS}s`);
+    if (balancesConnections) manual.replace(/^listen hedgerow$/m, "$&\n  mode tcp");
+    if (awaitsReadiness) manual.replace(/(server http.*) check$/gm, "$1 disabled");
+    if (healthPath !== undefined) manual.replace(/(httpchk GET) \S+/, `$1 ${healthPath}`);
+    return `${manual.text}listen hedgerow-grpc
   bind 127.0.0.1:${ports.grpc} proto h2
 ${lines(grpc, (each, i) => `  server grpc${i} ${each} check proto h2`)}
-`,
+`;
+  },
 };
 
 const caddy: Program = {
@@ -128,7 +121,7 @@ const caddy: Program = {
 }
 http://127.0.0.1:${ports.http} {
   reverse_proxy ${http.join(" ")} {
-    health_uri /readyz
+    health_uri /servingz
     health_interval 1s
   }
 }

@@ -71,7 +71,13 @@ const SIMULATIONS = [
   "test/unit/members/slow/",
 ];
 /** Each of these runs several clusters with leases of 2 s, which make no progress with a tenth of a core each. */
-const TRIALS = inFolder("interop", "{client,attach,worker}-trial", "attach-controls");
+const TRIALS = inFolder(
+  "interop",
+  "{client,attach,worker}-trial",
+  "attach-controls",
+  "manual-proxies",
+  "worker-addresses",
+);
 
 /** Runs alone: a node that waits for a core for a quarter of a second rightly causes a gap. */
 const TOPIC_ROLLOUT = "test/interop/topic-rollout.test.ts";
@@ -113,7 +119,7 @@ export const CI_PARTS = {
     // A larger heap needs fewer collections.
     env: { ...FOR_SHORT_RUNS, BUN_JSC_largeHeapSize: `${2 ** 28}` },
   },
-  trials: { files: TRIALS, lanes: 2, needs: [...CLIENT_NEEDS, "haproxy"] },
+  trials: { files: TRIALS, lanes: 2, needs: [...CLIENT_NEEDS, "haproxy", "nginx"] },
   rollout: { files: [TOPIC_ROLLOUT], lanes: 1, needs: [...CLIENT_NEEDS, "haproxy"] },
   browsers: {
     files: [BROWSERS],

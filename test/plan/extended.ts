@@ -251,7 +251,7 @@ const GATE: Readonly<Record<string, Part>> = {
     ],
   },
   actors: {
-    files: ["test/interop/worker-trial.test.ts", STATE_TRIAL],
+    files: [...inFolder("interop", "worker-trial", "worker-addresses"), STATE_TRIAL],
     lanes: 2,
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
     isLong: true,
@@ -261,6 +261,14 @@ const GATE: Readonly<Record<string, Part>> = {
     wholeFiles: [MOVE_TO_SHARED_NODES],
     lanes: 1,
     needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
+    isTimed: true,
+  },
+  proxies: {
+    files: ["test/interop/manual-proxies.test.ts"],
+    wholeFiles: ALL_FILES,
+    lanes: 1,
+    needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
+    isLong: true,
     isTimed: true,
   },
   "worker-pods": {

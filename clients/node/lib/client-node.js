@@ -2361,13 +2361,14 @@ var OPTIONS2 = {
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal]
 };
 function attachOptionsOf(address, options = {}) {
-  if (typeof address !== "string") {
-    const fix = 'give one URL, of the node beside this process, such as "http://127.0.0.1:9090"';
+  const addresses = [address].flat();
+  if (!addresses.every((url) => typeof url === "string")) {
+    const fix = 'give a URL such as "http://127.0.0.1:9090", or for a worker an array of URLs';
     throw usageError(`attach: the address is ${kindOf(address)}: ${fix}`);
   }
   if (!isObject(options))
     throw usageError(`attach: options are ${kindOf(options)}: give an object`);
-  checkClientKinds("attach", options, [address], OPTIONS2);
+  checkClientKinds("attach", options, addresses, OPTIONS2);
   const {
     onSend,
     onBroadcast,
@@ -2382,11 +2383,16 @@ function attachOptionsOf(address, options = {}) {
     signal,
     ...client
   } = options;
-  checkedPrefixes("attach: ", { keyStates, actors });
+  const prefixes = checkedPrefixes("attach: ", { keyStates, actors });
+  const hasSidecarWork = [onSend, onBroadcast, onStream, onStreamBroadcast, onKey].some(Boolean);
+  if (addresses.length > 1 && (hasSidecarWork || prefixes.size === 0)) {
+    const problem = "only a worker, which has actors or keyStates and no other handler, takes several addresses";
+    throw usageError(`attach: ${problem}: give only the URL of the node beside this process`);
+  }
   if (background)
     refuseWait("attach", { waitMs, signal });
   return {
-    client: { ...client, addresses: address },
+    client: { ...client, addresses },
     handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal }
   };
@@ -6715,6 +6721,7 @@ import {
 
 // src/client/transport/idle-timeout.ts
 var IDLE_TIMEOUT_MS = 12000;
+var SILENT_STREAM_FIX = "see `hedgerow doctor`, and let no proxy buffer streams (nginx: proxy_buffering off)";
 function withIdleTimeout(http, clock, idleMs = IDLE_TIMEOUT_MS) {
   function unlessIdle(url, arrival) {
     return new Promise((resolve, reject) => {
@@ -6736,7 +6743,7 @@ function withIdleTimeout(http, clock, idleMs = IDLE_TIMEOUT_MS) {
 }
 function idleError(url, idleMs) {
   const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1000} s`;
-  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+  return new HedgerowError("timeout", `${problem}: ${SILENT_STREAM_FIX}`);
 }
 
 // src/client/transport/sharing/call-kinds.ts
@@ -8281,9 +8288,6 @@ class Calls {
     this.#retrier = retrier;
     const { graceMs } = options;
     this.watches = new WatchOpener({ clock, graceMs, shutdown, addresses, retrier, sender });
-  }
-  get currentUrl() {
-    return this.addresses.current;
   }
   with(changed) {
     const addresses = changed.urls === undefined ? this.addresses : new NodeAddresses(changed.urls);
@@ -12760,7 +12764,10 @@ class ClientSubscription {
       this.#keep(await this.#responses.next());
     } catch (error) {
       this.#end();
-      throw error;
+      if (!isBareTimeout(error))
+        throw error;
+      const message = `${messageOf(error)}: ${SILENT_STREAM_FIX}`;
+      throw new HedgerowError("timeout", message, { cause: error });
     }
   }
   [Symbol.asyncIterator]() {
@@ -12826,17 +12833,21 @@ class ClientSubscription {
 
 // src/client/cluster/client-watches.ts
 var RESTART_PAUSE_MS2 = 1000;
+var LOGGED_PROBLEMS = {
+  overloaded: "a node has refused a watch",
+  timeout: "a watch has no response"
+};
 
 class ClientWatches {
   options;
   #calls;
   #client;
-  #isRefusalLogged = false;
+  #loggedCodes = new Set;
   #isOutageLogged = false;
   #addressCheck = null;
   constructor(options) {
     this.options = options;
-    this.#calls = options.calls.with({ onRetry: (error) => this.#logRefusal(error) });
+    this.#calls = options.calls.with({ onRetry: (error) => this.#logRetry(error) });
     this.#client = watchingClient(this.#calls);
   }
   watch(key, { fromId, initial, signal } = {}) {
@@ -12971,14 +12982,15 @@ class ClientWatches {
     return { ...callOf({ signal }), onHeader: this.#onOpened };
   }
   #onOpened = () => {
-    this.#isRefusalLogged = false;
+    this.#loggedCodes.clear();
     this.#isOutageLogged = false;
   };
-  #logRefusal(error) {
-    if (error.code !== "overloaded" || this.#isRefusalLogged)
+  #logRetry(error) {
+    const problem = LOGGED_PROBLEMS[error.code];
+    if (problem === undefined || this.#loggedCodes.has(error.code))
       return;
-    this.#isRefusalLogged = true;
-    this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
+    this.#loggedCodes.add(error.code);
+    this.options.logger.warn(`${problem}: trying again`, errorFields(error));
   }
 }
 function watchingClient(calls) {
@@ -13607,11 +13619,11 @@ var MISROUTED_RECONNECT_MS = 100;
 
 class WorkerRetries {
   clock;
-  reconnect;
+  addresses;
   #failing = new Map;
-  constructor(clock, reconnect = () => {}) {
+  constructor(clock, addresses) {
     this.clock = clock;
-    this.reconnect = reconnect;
+    this.addresses = addresses;
   }
   tolerates(method, error) {
     const misrouted = isMisrouted(error);
@@ -13619,7 +13631,10 @@ class WorkerRetries {
       return false;
     const since = this.#failing.get(method)?.since ?? this.clock.now();
     this.#failing.set(method, { since, isMisrouted: misrouted });
-    this.reconnect(misrouted ? MISROUTED_RECONNECT_MS : undefined);
+    const { addresses } = this;
+    addresses.reconnect(addresses.current, misrouted ? MISROUTED_RECONNECT_MS : undefined);
+    if (misrouted)
+      addresses.leave(addresses.current);
     return this.#isRecent(since);
   }
   isSearching(method) {
@@ -13635,14 +13650,16 @@ class WorkerRetries {
         this.onSuccess(method);
   }
   afterSilence(ms, onSilence) {
-    const { clock } = this;
+    const { clock, addresses } = this;
+    const url = addresses.current;
     const wait = () => {
       const lateAt = clock.now() + ms + BUSY_MS;
       return clock.schedule(ms, () => {
         if (clock.now() > lateAt)
-          timer = wait();
-        else
-          onSilence();
+          return void (timer = wait());
+        addresses.reconnect(url);
+        addresses.leave(url);
+        onSilence?.();
       });
     };
     let timer = wait();
@@ -13658,10 +13675,7 @@ class WorkerRetries {
         settle(value);
       };
       const attempt = (earlier) => {
-        timer = this.afterSilence(slowMs(delayMs, earlier), () => {
-          this.reconnect();
-          attempt(earlier + 1);
-        });
+        timer = this.afterSilence(slowMs(delayMs, earlier), () => attempt(earlier + 1));
         send().then((response) => hasEnded ? onUnused?.(response) : end(resolve, response), (error) => end(reject, error));
       };
       attempt(0);
@@ -13694,6 +13708,9 @@ class AttachLoop {
   }
   get isProgramRunning() {
     return this.#program === "running";
+  }
+  get #needsWorkers() {
+    return this.#isWorker || this.options.retries.addresses.urls.length > 1;
   }
   async start(wait) {
     const { runtime, closing } = this.options;
@@ -13737,7 +13754,7 @@ class AttachLoop {
   onFailure(method, thrown) {
     const { closing, logger } = this.options;
     const error = HedgerowError.from(thrown);
-    this.#lastFailure = error;
+    this.#lastFailure = { method, error };
     this.#isAskedToWait ||= asksToWait(error);
     if (closing.aborted || !this.#tolerates(method, error))
       this.#report(method, error);
@@ -13748,7 +13765,7 @@ class AttachLoop {
   }
   #tolerates(method, error) {
     const { retries, mayBeWorker } = this.options;
-    if (this.#isWorker)
+    if (this.#needsWorkers)
       return retries.tolerates(error.code === "claim_lost" ? "attach" : method, error);
     const isStarting = method === "attach" || !this.isProgramRunning;
     return mayBeWorker && isStarting && isMisrouted(error) && retries.tolerates("attach", error);
@@ -13794,22 +13811,20 @@ class AttachLoop {
     const detach = ({ attachment }) => calls.detach({ attachment }, call).catch((error) => {
       logger.debug("an unused attachment is left to expire", errorFields(error));
     });
-    const node = await (this.#isWorker ? retries.race(SLOW_OPENING_MS, send, detach) : send());
-    if (this.#isWorker && node.isWorker !== true) {
+    const node = await (this.#needsWorkers ? retries.race(SLOW_OPENING_MS, send, detach) : send());
+    if (this.#needsWorkers && node.isWorker !== true) {
       await detach(node);
-      const fix = "give all nodes --workers, or restart the process";
-      const problem = `this process is a worker, but ${node.name} takes none`;
-      throw new HedgerowError("not_supported", `attach: ${problem}: ${fix}`);
+      throw sidecarError(node.name, retries.addresses.urls.length > 1);
     }
     this.#isWorker = node.isWorker === true;
     retries.onAttached();
     return node;
   }
   #noNodeError(waitMs) {
-    const cause = this.#lastFailure ?? undefined;
+    const { method, error: cause } = this.#lastFailure ?? {};
     if (cause !== undefined && isMisrouted(cause))
       return cause;
-    if (cause !== undefined && asksToWait(cause))
+    if (cause !== undefined && (asksToWait(cause) || method === "watchAttachment"))
       return new HedgerowError("unavailable", `attach: not done within ${waitMs} ms: ${cause.message}`, { cause });
     const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
     const fix = "start one with --attach, or with --state-prefix for actors, or correct the address";
@@ -13837,6 +13852,12 @@ function stateHandlersOf(steps) {
     };
   });
   return { handlers };
+}
+function sidecarError(node, hasSeveralAddresses) {
+  const [subject, otherFix] = hasSeveralAddresses ? ["a process with several addresses", "give only the URL of the node beside this process"] : ["this process", "restart the process"];
+  const problem = `${subject} is a worker, but ${node} takes none`;
+  const fix = `give all nodes --workers, or ${otherFix}`;
+  return new HedgerowError("not_supported", `attach: ${problem}: ${fix}`);
 }
 function asksToWait({ code, retryDelayMs = 0 }) {
   return code === "unavailable" && retryDelayMs > 0;
@@ -14079,7 +14100,7 @@ class AttachmentRenewer {
     const { id: attachment, leaseMs, signal, worker } = link;
     if (worker !== null && clock.now() >= this.#renewedAt + UNRENEWED_LEASES * leaseMs)
       return link.onFailure("renewAttachment", notRenewedError());
-    const slow = worker?.afterSilence(SLOW_RESULT_MS, () => worker.reconnect());
+    const slow = worker?.afterSilence(SLOW_RESULT_MS);
     const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();
@@ -14438,7 +14459,7 @@ class ClientAttachment {
 }
 function slowOpeningError() {
   const problem = "the attachment's stream has not opened in time";
-  return new HedgerowError("timeout", `${problem}: check the nodes, and let a proxy not buffer it`);
+  return new HedgerowError("timeout", `${problem}: ${SILENT_STREAM_FIX}`);
 }
 
 // src/client/attach/delivery-runner.ts
@@ -15096,7 +15117,7 @@ class AttachedMember {
     this.#memberObservers = new MemberObservers(runtime.clock, (error) => this.#logCallback("observer", error), ({ state }) => state === "participant");
     this.#outages = new OutageLog(logger);
     this.#readiness = new ProcessReadiness(logger);
-    this.#retries = new WorkerRetries(runtime.clock, options.reconnect);
+    this.#retries = new WorkerRetries(runtime.clock, options.addresses ?? new NodeAddresses([""]));
     this.#loop = new AttachLoop({
       runtime,
       logger,
@@ -15296,15 +15317,30 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-import { create as create15 } from "@bufbuild/protobuf";
-function attachmentCallsOf(repeating, shortcut) {
+import {
+  create as create15
+} from "@bufbuild/protobuf";
+function attachmentCallsOf(repeating, openShortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
+  const { addresses } = calls;
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
+  const shortcuts = new Map(addresses.urls.map((url) => [url, openShortcut(url)]));
+  const unary = (method) => {
+    return (request, options) => {
+      const url = addresses.current;
+      return calls.unary(method, request, options).catch((error) => {
+        if (mayRepeat(HedgerowError.from(error), "read"))
+          addresses.leave(url);
+        throw error;
+      });
+    };
+  };
+  const finish = unary(finishDeliveries);
   return {
-    attach: (request, options) => calls.unary(attach, request, options),
-    renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create15(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
-    detach: (request, options) => calls.unary(detach, request, options),
+    attach: unary(attach),
+    renewAttachment: unary(renewAttachment),
+    finishDeliveries: async (request, options) => await shortcuts.get(addresses.current)?.(request, options) ? create15(finishDeliveries.output) : await finish(request, options),
+    detach: unary(detach),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
 }
@@ -15360,15 +15396,15 @@ class AttachedCluster extends RemoteCluster {
     const { runtime, logger, calls, work } = this.parts;
     const { headers, interceptors } = checkClientOptions(client);
     const isObserved = client.fetch !== undefined || interceptors.length > 0;
-    const shortcut = isObserved ? null : platform.openResultShortcut?.(calls.currentUrl, headers);
+    const openShortcut = (url) => isObserved ? null : platform.openResultShortcut?.(url, headers) ?? null;
     this.attached = new AttachedMember({
       runtime,
       logger,
       work,
       handlers: handlersWithNode(handlers, this, this.parts),
       process: platform.worker || "client",
-      calls: attachmentCallsOf(calls, shortcut ?? null),
-      reconnect: (minIntervalMs) => calls.addresses.reconnect(calls.currentUrl, minIntervalMs)
+      calls: attachmentCallsOf(calls, openShortcut),
+      addresses: calls.addresses
     });
   }
   get name() {

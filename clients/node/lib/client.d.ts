@@ -11245,8 +11245,8 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  * handles messages in the node's place. It outlasts the node's restarts, and stays alive until you close the result.
  * No handler runs before this call has returned.
  *
- * Nodes with `--workers` may be behind a load balancer. The process is then a worker, which runs only `actors` and
- * `keyStates`. Other handlers and `whileLeader`, `whileOwner`, `observeOwned` and `owned` throw `not_supported`.
+ * At nodes with `--workers` the process is a worker, whose `address` may be a load balancer's URL or an array of URLs. It
+ * runs only `actors` and `keyStates`. Other handlers and `whileLeader`, `whileOwner`, `observeOwned` and `owned` throw `not_supported`.
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
@@ -11262,7 +11262,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  *   },
  * });
  */
-declare function attach(address: string, options?: AttachOptions): Promise<AttachedClient>;
+declare function attach(address: string | readonly string[], options?: AttachOptions): Promise<AttachedClient>;
 
 /** The client calls the batch methods by itself. */
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims"> & Client<typeof ActorService> & Client<typeof RunService> & Client<typeof ScheduleService> & Client<typeof InboxService>;

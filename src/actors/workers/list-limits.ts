@@ -18,7 +18,7 @@ export interface WorkerDeclaration {
 /** Names the workers that share a limit: those of a scope, or else those with the same first prefix. */
 export function serviceNameOf(scope: string | null, prefixes: readonly string[]): string {
   if (scope !== null) return `the scope ${scope}`;
-  return JSON.stringify(prefixes.reduce((a, b) => (a < b ? a : b), prefixes[0] ?? ""));
+  return JSON.stringify(prefixes.toSorted()[0] ?? "");
 }
 
 /** Throws `too_large` if a new worker's service has no capacity for its handlers, and `overloaded` if the node has none. */

@@ -33,7 +33,9 @@ POSTGRES.describe("workers with many methods of their own", () => {
       for (let i = 0; i < 3; i++) urls.push((await serve(await temporaryFolder(), flags)).url);
       await using _shop = await attach(`${urls[0]}`, { keyStates: SHOP });
       await using client = connect(urls);
-      await Bun.sleep(1_000); // the shards settle
+      // The first calls wait until the shards have settled, and open the links between the nodes.
+      await Bun.sleep(1_000);
+      for (let number = 0; number < 50; number++) await client.sendToOwner(`shop/${number}`, "");
 
       let isAttaching = true;
       const failures: string[] = [];

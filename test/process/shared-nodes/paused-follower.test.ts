@@ -11,8 +11,9 @@ import { until } from "../../kit/wait.ts";
 import { callApi, type Status } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
 
-const KEYS_PER_CALLER = 8;
-const CALL_PAUSE_MS = 50;
+const KEYS_PER_CALLER = 4;
+/** The calls must not fill two cores, or the test would time their queues. */
+const CALL_PAUSE_MS = 100;
 const BOUND_MS = 500;
 /** The client's default. It sends a duplicate after half of it. */
 const TIMEOUT_MS = 10_000;

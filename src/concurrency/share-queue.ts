@@ -6,11 +6,11 @@ const CHECK_EVERY_MS = 100;
 
 /** Work that waits until its share may take an amount. */
 export interface ShareWaiter {
-  readonly amount: number;
   /** Whether it goes before the others of its share, since it has waited before. */
   readonly isResumed: boolean;
-  /** The share may change during the wait. */
+  /** The share and the amount may change during the wait. */
   findShare(): Share;
+  findAmount(): number;
   hasGivenUp(): boolean;
   /** Called once: with the share that now counts the amount, or with null after `hasGivenUp`. */
   end(share: Share | null): void;
@@ -54,11 +54,12 @@ export class ShareQueue {
     // The loop also visits the entries that it moves to the end.
     for (const [share, waiters] of this.#byShare) {
       const [first] = waiters.resumed.size > 0 ? waiters.resumed : waiters.others;
-      if (first === undefined || !share.mayTake(first.amount)) continue;
+      const amount = first?.findAmount() ?? 0;
+      if (first === undefined || !share.mayTake(amount)) continue;
       this.#remove(share, waiters, first);
       if (this.#byShare.delete(share)) this.#byShare.set(share, waiters);
       const isWanted = !first.hasGivenUp();
-      if (isWanted) share.add(first.amount);
+      if (isWanted) share.add(amount);
       first.end(isWanted ? share : null);
     }
   }

@@ -85,11 +85,12 @@ export function slotError(
   return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));
 }
 
-/** `restMs`: the rest of a message's timeout. The delay keeps its sender from another attempt, which would have too little time. */
-export function shortOfMemoryError(key: string, restMs = 0): HedgerowError {
+/** `restMs`: the rest of the timeout, if the work is a message. The delay keeps its sender from another attempt, which would have too little time. */
+export function shortOfMemoryError(key: string, restMs?: number): HedgerowError {
   const problem = `the running steps of the service of ${JSON.stringify(key)} take its share of the owner's memory`;
   const fix =
     "make its handlers faster or its states smaller, raise the nodes' memory limit, or add nodes";
+  if (restMs === undefined) return new HedgerowError("overloaded", `${problem}: ${fix}`);
   return notStartedError("overloaded", `${problem}: ${fix}`, Math.ceil(restMs) + CALLER_MARGIN_MS);
 }
 

@@ -56,9 +56,8 @@ export class TurnMemory {
     const { memory, depth, isResumed } = this.options;
     this.#prefix = prefix;
     this.#otherBytes = otherBytes;
-    this.#resultBytes = Math.floor(memory.stepsOf(prefix).resultBytes);
     const share = this.#shareAt(depth);
-    if (!memory.stepQueue.mayPass(share, this.#bytes)) return this.#wait(isResumed);
+    if (!memory.stepQueue.mayPass(share, this.#estimateBytes())) return this.#wait(isResumed);
     this.#share = share;
     this.#count(this.#bytes);
     return undefined;
@@ -111,6 +110,12 @@ export class TurnMemory {
     return STEP_BYTES + data + this.#otherBytes;
   }
 
+  /** Returns the bytes to reserve, with the prefix's newest average of results. */
+  #estimateBytes(): number {
+    this.#resultBytes = Math.floor(this.options.memory.stepsOf(this.#prefix).resultBytes);
+    return this.#bytes;
+  }
+
   #count(bytes: number): void {
     if (this.#share === null) return;
     const change = bytes - this.#held;
@@ -133,22 +138,21 @@ export class TurnMemory {
     const wait = { since: clock.now() };
     const deadline = wait.since + waitMs;
     const { waitingAttempts } = memory.stepsOf(this.#prefix);
-    const amount = this.#bytes;
     const { promise, resolve: end } = Promise.withResolvers<Share | null>();
     turn.enterStage("memory");
     if (operation === null) waitingAttempts.add(wait);
     stepQueue.add({
-      amount,
       isResumed,
       // The handlers that hold the memory may wait for a message behind this turn.
       findShare: () => this.#shareAt(Math.max(depth, turn.waitingDepth())),
+      findAmount: () => this.#estimateBytes(),
       hasGivenUp: () => moved.aborted || clock.now() >= deadline || Boolean(operation?.ended),
       end,
     });
     this.#share = await promise;
     waitingAttempts.delete(wait);
     turn.enterStage("read");
-    if (this.#share !== null) this.#held = amount;
+    if (this.#share !== null) this.#held = this.#bytes;
     else if (moved.aborted) throw keyMovedError(key);
     else throw shortOfMemoryError(key, operation?.remainingMs());
   }

@@ -208,7 +208,11 @@ test("call records above 64 KiB give their replies to repeated calls", () => {
 test("large replies that come at once are held only within the limit, and each call gets its own", () => {
   const story = new GreedyStory("the library");
   const reply = "x".repeat(MIB / 2);
-  story.handle = (step) => story.sleep(100).then(() => (step.setAlarm(1e9), reply));
+  story.handle = async (step) => {
+    await story.sleep(100);
+    step.setAlarm(1e9);
+    return reply;
+  };
   const keys = Array.from({ length: 40 }, (_, i) => `${GREEDY[i % GREEDY.length]}${i}`);
   let committing = 0;
   let most = 0;

@@ -112,7 +112,7 @@ async def inspect_actor(calls: Calls, key: str, timeout: Seconds | None) -> Acto
 
 async def retry_alarm(calls: Calls, key: str, name: str, timeout: Seconds | None) -> bool:
     check_type(str, key=key, name=name)
-    request = pb.ChangeAlarmRequest(key=key, name=name, change=Oneof("retry", True))
+    request = pb.ChangeAlarmRequest(key=key, name=name, change=Oneof[Literal["retry"], bool]("retry", True))
     return (await calls.call(Service.change_alarm, request, "at_most_once", timeout)).changed
 
 

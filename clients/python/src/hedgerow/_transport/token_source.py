@@ -3,7 +3,7 @@
 import asyncio
 import contextvars
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from .._arguments import check_type
@@ -18,6 +18,8 @@ _MAX_OPEN_CALLS = 10_000
 """Maximum calls of token functions that run or wait for a thread."""
 
 _threads = helper_threads.HelperThreads("hedgerow-token", limit=32)
+_running = contextvars.ContextVar[Sequence[object]]("hedgerow_token_functions", default=())
+"""The token functions that wait for the running code."""
 
 
 class TokenSource:
@@ -34,10 +36,17 @@ class TokenSource:
         """Returns the headers with the current token."""
         if self._function is None:
             return self._fixed_headers
+        if self._function in _running.get():
+            problem = "a token function has called its own client, which needs the token"
+            raise RuntimeError(f"{problem}: fetch the token on another thread, or with another client")
+        restore = _running.set(running := [*_running.get(), self._function])
         try:
             return _headers_of(self._function())
         except Exception as error:  # renewals and background work retry only after a HedgerowError
             raise _failed_error(error) from error
+        finally:
+            running.clear()  # a task that the function has started keeps the list
+            _running.reset(restore)
 
     async def read_on_thread(self, timeout: float) -> Mapping[str, str]:
         """Calls the function in the caller's context. A slow call delays only its own attempt."""

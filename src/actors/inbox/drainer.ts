@@ -94,7 +94,7 @@ export class Drainer {
         // Report the error only if the table is known to exist. Otherwise a database outage would make a cluster
         // without an inbox warn that queued calls wait. Other parts of the node log the outage itself.
         if (this.#isDraining) onError(error);
-        await this.#pause(this.#isDraining ? STORE_RETRY_MS : FIND_TABLE_MS);
+        await this.#pause(STORE_RETRY_MS);
       }
     }
   }

@@ -45,6 +45,14 @@ test("a call that no poll shows is found by the next sweep, and at once after an
   expect(twin.counts.errors).toBe(1);
 });
 
+test("a drainer that starts during a short outage runs calls a second after it, and reports no error", async () => {
+  const twin = new InboxTwin({ isDown: true });
+  await twin.pass(100);
+  twin.isDown = false;
+  expect(await twin.timeCall(keyOf(0))).toBeLessThan(1_500);
+  expect(twin.counts.errors).toBe(0);
+});
+
 test("six owners run twice as many slow handlers as three, and a stop leaves no timer", async () => {
   const running: number[] = [];
   for (const owners of [3, 6]) {

@@ -41,6 +41,8 @@ export interface TwinOptions {
   /** The table before the drainer starts. */
   readonly rows?: Iterable<[string, Row]>;
   readonly exists?: boolean;
+  /** Whether the database is down when the drainer starts. Default false. */
+  readonly isDown?: boolean;
 }
 
 export const keyOf = (n: number): string => `${PREFIX}${1e6 + n}`;
@@ -64,7 +66,7 @@ export class InboxTwin {
   readonly runners: KeyRunner[] = [];
   readonly drainer: Drainer;
   exists: boolean;
-  isDown = false;
+  isDown: boolean;
   readonly #commits: string[][] = [];
   readonly #stop = new AbortController();
   readonly #links: DrainerLink[] = [];
@@ -76,6 +78,7 @@ export class InboxTwin {
     const { signal } = this.#stop;
     this.rows = new Map(options.rows);
     this.exists = options.exists ?? true;
+    this.isDown = options.isDown ?? false;
     this.#owners = options.owners ?? 3;
     const prng = new Prng(1);
     let ids = 0;
@@ -189,7 +192,11 @@ export class InboxTwin {
   #inbox(): Pick<InboxStore, "exists" | "poll" | "sweep" | "nextCalls" | "removeRejected"> {
     const { counts, rows } = this;
     return {
-      exists: async () => ++counts.checks > 0 && this.exists,
+      exists: async () => {
+        counts.checks++;
+        if (this.isDown) throw new HedgerowError("unavailable", "down");
+        return this.exists;
+      },
       poll: async (cursor, limit) => {
         counts.polls++;
         if (this.isDown) throw new HedgerowError("unavailable", "down");

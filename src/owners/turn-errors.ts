@@ -1,5 +1,6 @@
 // The errors of messages that wait for their key's turn, or whose time ends in it.
 import { type ErrorCode, HedgerowError } from "../errors.ts";
+import { REPLY_MARGIN } from "../messaging/handler-runner.ts";
 import { printedCommand } from "../runtime/printed-command.ts";
 import type { Caller } from "./callers.ts";
 import { storeUnavailableError } from "./store-errors.ts";
@@ -76,13 +77,14 @@ export function slotError(
   restMs: number,
   fullWorkers: string | null = null,
 ): HedgerowError {
+  const delayMs = Math.ceil(restMs) + REPLY_MARGIN.maxMs;
   if (fullWorkers !== null) {
     const why = `an alarm or an earlier call of ${JSON.stringify(key)} must run first, and ${fullWorkers}`;
-    return notStartedError("unavailable", why, Math.ceil(restMs));
+    return notStartedError("unavailable", why, delayMs);
   }
   const problem = `the due alarm of ${JSON.stringify(key)} must run first, or its queued call, and other alarms or queued calls take all slots`;
   const fix = "see in `hedgerow status` what runs, and end those handlers or make them faster";
-  return notStartedError("unavailable", `${problem}: ${fix}`, Math.ceil(restMs));
+  return notStartedError("unavailable", `${problem}: ${fix}`, delayMs);
 }
 
 /** `restMs`: the rest of the timeout, if the work is a message. The delay keeps its sender from another attempt, which would have too little time. */

@@ -133,7 +133,7 @@ def test_if_all_workers_are_full_the_error_has_the_limit_and_each_fix_works(
     shop.hang_calls(THREADS)
     problem = r'the workers of "shop-\d/" are full \(a worker with 8 threads runs 8 handlers\)'
     with raises("unavailable", rf"{problem}: run more workers, raise max_handler_threads \(in Django, THREADS\)"):
-        shop.call(1, timeout=5)
+        shop.call(1, timeout=TIMEOUT)
     shop.start_worker(homes[1], "larger", threads=THREADS + 1)
     shop.hang_calls(THREADS)
     assert shop.call(1) == "larger"

@@ -5,6 +5,7 @@ import { MAX_WAIT_SHARE } from "../../attach/process-waiters.ts";
 import { stepInputOf } from "../../attach/step-relay.ts";
 import { HedgerowError } from "../../errors.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
+import { REPLY_MARGIN } from "../../messaging/handler-runner.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { currentTraceHeaders } from "../../observe/trace-context.ts";
 import { currentCallersField, currentDepth } from "../../owners/callers.ts";
@@ -250,7 +251,7 @@ export class WorkerSteps implements StepRunner {
     const waitedMs = runtime.clock.now() - beganAt;
     const maxMs = attempt === undefined ? MAX_WAIT_SHARE * context.timeoutMs : ATTEMPT_WAIT_MS;
     if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
-    const restMs = context.timeoutMs - waitedMs;
+    const restMs = context.timeoutMs - waitedMs + REPLY_MARGIN.maxMs; // all that the sender has left
     const isFull = attempt !== undefined || step.reachedLimit !== null;
     if (!isFull || directory.workersOf(prefix).count === 0)
       throw noWorkerError(prefix, restMs, directory.unreachedHomes);

@@ -90,6 +90,22 @@ test("if one worker hangs and the one at another home is only busy, the calls wa
   expect(tookMs).toBeWithin((40 / 2) * 100, (40 / 2) * 100 + 300);
 });
 
+test("if all workers are full, a call and the one behind it fail once, with time left for the error's way", () => {
+  const story = new ShopStory();
+  story.add({ threads: 1 });
+  void story.callNew(1, "hang");
+  story.pass(100);
+  const [from, owner] = story.leaderFirst();
+  const key = story.keysOf(owner, 2)[1] as string;
+  for (const isBehind of [false, true]) {
+    if (isBehind) story.start(key, "", { timeoutMs: 600_000 }).catch(() => {});
+    story.pass(100);
+    const { error, tookMs } = story.outcome(story.start(key, "", { from, timeoutMs: 5_000 }));
+    expect(error?.message).toContain('the workers of "games/" are full');
+    expect(tookMs).toBeWithin(4_400, 4_600);
+  }
+});
+
 test("if calls hang in all threads of the only worker, its reserve runs the due alarms", () => {
   const story = new ShopStory();
   story.add({ threads: 8 });

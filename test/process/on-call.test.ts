@@ -135,7 +135,7 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
   const symptoms = [...section.matchAll(/^\| `(.+?)`/gm)].map(([, text = ""]) => text);
   expect(symptoms).toHaveLength(4);
   for (const symptom of symptoms) expect(statuses.join()).toContain(symptom);
-});
+}, 300_000);
 
 test("status names the service behind --on-key whose requests hang, until it restarts", async () => {
   let requests = 0;

@@ -78,6 +78,7 @@ const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder(
   "process/measured",
   "expiring-keys",
+  "greedy-service",
   "many-watches",
   "million-actors",
   "sleeping-alarms",
@@ -617,7 +618,11 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   loads: {
     files: [...LONG_LOADS, "test/interop/bulk-neighbors.test.ts"],
     wholeFiles: ALL_FILES,
-    dependsOn: [BULK, WATCHES, inSource("actors cli/transfer keys store/postgres/keys")].flat(),
+    dependsOn: [
+      BULK,
+      WATCHES,
+      inSource("actors cli/transfer concurrency keys owners store/postgres/keys"),
+    ].flat(),
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,

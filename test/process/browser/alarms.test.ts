@@ -40,7 +40,7 @@ testInBrowser(
     await shown(page, "#attention li", "games/1 late alarm");
     await shown(page, "#attention li", "orders/1 failed alarm");
     await page.getByRole("link", { name: "orders/" }).click();
-    await shown(page, ".alarms li", `orders/1failed · 10 attempts`);
+    await shown(page, ".alarms li", /^orders\/1failed · due .* · 10 attempts/);
     await shown(page, ".alarms li", DECLINED);
     await shown(page, ".alarms li", /^games\/7late · due .* ago/);
     const counts = page.getByLabel("Actors of orders/", { exact: true }).locator("dd");
@@ -52,7 +52,7 @@ testInBrowser(
     await shown(page, "#actors-view .actors", "12All actors…");
 
     await page.getByRole("link", { name: "orders/1" }).click();
-    await shown(page, "#actor-alarms", `unnamedfailed · 10 attempts`);
+    await shown(page, "#actor-alarms", /unnamedfailed · due .* · 10 attempts/);
     await shown(page, "#actor-alarms", DECLINED);
     await page.goto(`${shop.url}/#/keys?key=orders/2`);
     await shown(page, "#actor-alarms", /unnamedpending · due .*\(in /);

@@ -207,7 +207,7 @@ testInBrowser(
     await seen(page, "#key-facts", "in 59 min");
     await press(page, "Edit");
     await page.getByLabel("New value").fill('{"cart":4}');
-    await shop.program.put(key, '{"cart":9}', { ttl: 3_600_000 });
+    const { timestamp } = await shop.program.put(key, '{"cart":9}', { ttl: 3_600_000 });
     await seen(page, "#versions ins", '"cart": 9');
     await press(page, "Review and save");
     await confirm(page);
@@ -226,7 +226,11 @@ testInBrowser(
     await page.goBack();
     await press(page, "Review and save");
     await confirm(page);
-    expect(await shop.program.get(key)).toMatchObject([{ value: '{"cart":4}', ttlMs: 3_600_000 }]);
+    const saved = await shop.program.getEntry(key);
+    expect(saved?.value).toBe('{"cart":4}');
+    // The edit keeps the other writer's time of expiry.
+    expect(saved?.ttlMs).toBeLessThan(3_600_000);
+    expect(saved?.ttlMs).toBeGreaterThanOrEqual(timestamp / 1e3 + 3_600_000 - Date.now() - 1);
     expect(problems).toEqual([]);
     await page.close();
   },

@@ -67,6 +67,8 @@ type claim struct {
 
 	// The group that renews the claim, or nil after its end. The renewer's mutex guards it.
 	group *renewalGroup
+	// Number of open requests that name the claim, in any group. The renewer's mutex guards it.
+	openRenewals int
 
 	// A change of the fields below needs both this mutex and the renewer's. So work that checks its context needs only this one.
 	mu    sync.Mutex

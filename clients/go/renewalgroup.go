@@ -11,7 +11,7 @@ const (
 	maxCheckInterval = time.Second
 	// Maximum time between the requests for an unconfirmed claim, since its work waits for them.
 	maxUnconfirmedPause = 500 * time.Millisecond
-	// Maximum open requests of one group. A silent node would otherwise get hundreds for an unconfirmed claim with a long lease.
+	// Maximum open requests that name one claim. A silent node would otherwise get hundreds for an unconfirmed claim with a long lease.
 	maxOpenRenewals = 16
 	// Maximum total weight of a client's duplicates. Without it, thousands of claims would make a slow node slower.
 	maxDuplicateWeight = 256
@@ -125,14 +125,17 @@ func (g *renewalGroup) renew(first *claim, now time.Time) {
 		request.to, request.firstSentAt = c.endpointAfter(previous.to), previous.firstSentAt
 	}
 	g.sendAt = now.Add(pause)
+	request.claims = slices.DeleteFunc(slices.Clone(g.members), func(cl *claim) bool { return cl.openRenewals >= maxOpenRenewals })
 	if len(g.open) > 0 && now.Sub(previous.sentAt) < first.leaseOver(4) {
-		request.weight = (len(g.members) + claimsPerWeight - 1) / claimsPerWeight
+		request.weight = (len(request.claims) + claimsPerWeight - 1) / claimsPerWeight
 	}
-	if len(g.open) >= maxOpenRenewals || c.renewer.duplicateWeight+request.weight > maxDuplicateWeight {
+	if len(request.claims) == 0 || c.renewer.duplicateWeight+request.weight > maxDuplicateWeight {
 		return
 	}
 
-	request.claims = slices.Clone(g.members)
+	for _, cl := range request.claims {
+		cl.openRenewals++
+	}
 	g.latest, g.open = request, append(g.open, request)
 	if request.weight > 0 {
 		c.renewer.duplicateWeight += request.weight
@@ -183,6 +186,7 @@ func (g *renewalGroup) apply(request *renewalRequest, outcomes []renewalOutcome,
 	g.open = without(g.open, request)
 	g.discount(request)
 	for position, cl := range request.claims {
+		cl.openRenewals--
 		if cl.group != g {
 			continue
 		}

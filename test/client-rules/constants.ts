@@ -326,7 +326,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "maxUnconfirmedPause",
     },
     {
-      what: "maximum open requests of a group",
+      what: "maximum open requests that name a claim",
       count: 16,
       why: "That many leave within the timeout of the first.",
       typescript: "renewal-group.ts MAX_OPEN_REQUESTS",

@@ -60,6 +60,8 @@ export class ClaimLease {
   /** Whether the next renewal must be the claim's own call: to confirm the grant, to get a whole lease, or to learn why a shared request has left it out. */
   needsOwnCall = true;
   hasEnded = false;
+  /** Number of open requests that name the claim, in any group. */
+  openRequests = 0;
   /** The group that renews the lease, or has renewed it last. */
   group: { readonly blocks: BlockMeter; remove(lease: ClaimLease): void } | null = null;
   #ownCalls: { readonly open: Set<Promise<unknown>>; readonly abort: AbortController } | undefined;

@@ -14,7 +14,7 @@ import {
 const CHECK_EVERY_MS = 1_000;
 /** Maximum milliseconds between the requests for an unconfirmed claim, since its work waits for them. */
 const MAX_UNCONFIRMED_PAUSE_MS = 500;
-/** Maximum open requests of one group. A silent node would otherwise get hundreds for an unconfirmed claim with a long lease. */
+/** Maximum open requests that name one claim. A silent node would otherwise get hundreds for an unconfirmed claim with a long lease. */
 const MAX_OPEN_REQUESTS = 16;
 /** Maximum total weight of a client's duplicates. Without it, thousands of claims would make a slow node slower. */
 const MAX_DUPLICATE_WEIGHT = 256;
@@ -117,21 +117,26 @@ export class RenewalGroup {
     const slowMs = latest ? 0 : Math.min(2 * this.#latencyMs, first.shareMs(1 / 4));
     this.#sendAt = Math.max(retryAt, now + slowMs);
 
+    const leases = [...this.members.keys()].filter((each) => each.openRequests < MAX_OPEN_REQUESTS);
+    if (leases.length === 0) return;
     const isDuplicate = latest && this.#open.size > 0 && now < latest.sentAt + first.shareMs(1 / 4);
-    const weight = isDuplicate ? Math.ceil(this.members.size / CLAIMS_PER_WEIGHT) : 0;
-    if (this.#open.size >= MAX_OPEN_REQUESTS) return;
+    const weight = isDuplicate ? Math.ceil(leases.length / CLAIMS_PER_WEIGHT) : 0;
     if (renewer.duplicateWeight + weight > MAX_DUPLICATE_WEIGHT) return;
     const url = latest ? addresses.after(latest.url) : addresses.current;
     this.#latest = { url, sentAt: now, firstSentAt: latest?.firstSentAt ?? now, retryAt, weight };
     this.#open.add(this.#latest);
     if (isDuplicate) this.kind.duplicates.add(this.#latest);
     renewer.duplicateWeight += weight;
-    void this.#send(this.#latest, first);
+    void this.#send(this.#latest, first, leases);
   }
 
-  /** Sends the request for all members, and applies its response. It succeeds if it renews a claim. */
-  async #send(request: RenewalRequest, first: ClaimLease): Promise<void> {
-    const leases = [...this.members.keys()];
+  /** Sends the request for these members, and applies its response. It succeeds if it renews a claim. */
+  async #send(
+    request: RenewalRequest,
+    first: ClaimLease,
+    leases: readonly ClaimLease[],
+  ): Promise<void> {
+    for (const lease of leases) lease.openRequests++;
     const call = { onlyAt: request.url, timeoutMs: first.shareMs(1 / 2) };
     const sent = this.shared?.send(leases.map(itemOf), call) ?? first.renewAlone(call);
     const result = await sent.catch(HedgerowError.from);
@@ -144,6 +149,7 @@ export class RenewalGroup {
     this.#open.delete(request);
     this.#discount(request);
     for (const [position, lease] of leases.entries()) {
+      lease.openRequests--;
       if (!this.members.has(lease)) continue;
       lease.apply(outcomes[position] ?? "alone", request.sentAt, now);
       const needsOtherGroup = this.kind.shares(lease, now) !== (this.shared !== undefined);

@@ -5,6 +5,8 @@ import { CLAIM_KINDS, type ClaimKind, holdingAll, renewedClaim } from "./claim-k
 const COUNT = 18;
 const [LOCK, PERMIT] = CLAIM_KINDS as [ClaimKind, ClaimKind];
 
+const LONG_GRANT: Response = { message: { token: "7", lease: "32s" } };
+
 const renewed = (fields: Fields = {}): Response => ({
   results: [{ message: { lease: "8s", ...fields } }],
 });
@@ -268,6 +270,27 @@ export const RENEWAL_GROUPS: readonly Case[] = [
       { ...IS_LOST, afterMs: 6_600 },
       { ...IS_LOST, afterMs: 1_000 },
       Array<Step>(COUNT - 2).fill({ ...IS_LOST, afterMs: 0 }),
+    ],
+  },
+  {
+    name: "a claim's open calls count towards its limit after it has joined a group",
+    steps: [
+      { call: "tryLock", name: "orders", leaseMs: 32_000, timeoutMs: 60_000 },
+      { request: "AcquireLock", as: "late", respond: "nothing" },
+      { whenever: "AcquireLock", respond: "nothing" },
+      { whenever: "BatchClaims", respond: "nothing" },
+      [{ passMs: 4_100 }, { respondTo: "late", respond: LONG_GRANT }],
+      { request: "AcquireLock", with: { token: "7" }, as: "first", respond: "nothing" },
+      // The unconfirmed claim has 16 open calls by then. All but the first stay open for 16 s.
+      [{ passMs: 10_000 }, { respondTo: "first", respond: LONG_GRANT }, { returns: "7" }],
+      { passMs: 5_000 },
+      { counts: "RenewClaims", lastMs: 5_500, calls: 1, maxRequests: 1 },
+      {
+        request: "BatchClaims",
+        with: { calls: [{ method: "RenewClaims" }] },
+        afterMs: { min: 1_000, max: 3_500 },
+        respond: renewed({ lease: "32s" }),
+      },
     ],
   },
   ...REFUSALS.map(([cause, respond]): Case => ({

@@ -82,6 +82,8 @@ class Claim:
         """The context of the claim's own calls, since a token's function may read it."""
         self.needs_own_call = True
         """Whether the next renewal must confirm the grant, get a whole lease, or learn why a group has left it out."""
+        self.open_requests = 0
+        """Number of open requests that name the claim, in any group."""
         self._is_lost = False
         self._what = what
         self._renewer = renewer

@@ -21,7 +21,7 @@ _MAX_TICK_INTERVAL = 1
 _MAX_UNCONFIRMED_PAUSE = 0.5
 """Maximum seconds between the requests for an unconfirmed claim, since its work waits for them."""
 _MAX_OPEN_REQUESTS = 16
-"""Maximum open requests of one group. A silent node would otherwise get hundreds for an unconfirmed claim."""
+"""Maximum open requests that name one claim. A silent node would otherwise get hundreds for an unconfirmed claim."""
 _MAX_DUPLICATE_WEIGHT = 256
 """Maximum total weight of a client's duplicates. Without it, thousands of claims would make a slow node slower."""
 _CLAIMS_PER_WEIGHT = 64
@@ -97,9 +97,10 @@ class RenewalGroup:
         # A node that was slow gets longer before the first duplicate, which would slow it further.
         self._send_at = max(retry_at, time + (0 if latest else min(2 * self._latency, first.lease / 4)))
 
+        claims = [claim for claim in self.members if claim.open_requests < _MAX_OPEN_REQUESTS]
         is_duplicate = latest and self._open and time < latest.sent_at + first.lease / 4
-        weight = math.ceil(len(self.members) / _CLAIMS_PER_WEIGHT) if is_duplicate else 0
-        if len(self._open) >= _MAX_OPEN_REQUESTS or self._renewer.duplicate_weight + weight > _MAX_DUPLICATE_WEIGHT:
+        weight = math.ceil(len(claims) / _CLAIMS_PER_WEIGHT) if is_duplicate else 0
+        if not claims or self._renewer.duplicate_weight + weight > _MAX_DUPLICATE_WEIGHT:
             return
         connection = calls.connection_after(latest.connection) if latest else calls.connection
         self._latest = RenewalRequest(connection, time, latest.first_sent_at if latest else time, retry_at, weight)
@@ -107,8 +108,10 @@ class RenewalGroup:
         if is_duplicate:
             self._renewer.duplicate_weight += weight
             self.kind.duplicates[self._latest] = None
+        for claim in claims:
+            claim.open_requests += 1
         # An eager task starts at once, so it needs a context that is not already in use.
-        task = calls.start_task(self._send(self._latest, first, list(self.members)), first.context.copy())
+        task = calls.start_task(self._send(self._latest, first, claims), first.context.copy())
         if self._shared is None:
             first.track_own_call(task)
 
@@ -126,6 +129,8 @@ class RenewalGroup:
             result = RenewalResult(0, dict.fromkeys(range(len(claims)), error))
         finally:
             self._discount(request)
+            for claim in claims:
+                claim.open_requests -= 1
         if result is None:
             self.kind.refused_until = now() + _REFUSED
             result = RenewalResult(0, dict.fromkeys(range(len(claims))))

@@ -58,7 +58,7 @@ const SLOW_PROCESSES = inFolder(
   "metrics",
   "spill",
   "two-services",
-  "browser/{alarms,clients,dev,operate}",
+  "browser/{alarms,clients,dev,operate,views}",
 );
 const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");
 const RELEASED_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];

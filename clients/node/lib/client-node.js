@@ -6008,6 +6008,7 @@ class ClaimLease {
   failure = null;
   needsOwnCall = true;
   hasEnded = false;
+  openRequests = 0;
   group = null;
   #ownCalls;
   constructor(clock, grant, onLost) {
@@ -9020,10 +9021,11 @@ class RenewalGroup {
     const retryAt = now + pauseMs;
     const slowMs = latest ? 0 : Math.min(2 * this.#latencyMs, first.shareMs(1 / 4));
     this.#sendAt = Math.max(retryAt, now + slowMs);
-    const isDuplicate = latest && this.#open.size > 0 && now < latest.sentAt + first.shareMs(1 / 4);
-    const weight = isDuplicate ? Math.ceil(this.members.size / CLAIMS_PER_WEIGHT) : 0;
-    if (this.#open.size >= MAX_OPEN_REQUESTS)
+    const leases = [...this.members.keys()].filter((each) => each.openRequests < MAX_OPEN_REQUESTS);
+    if (leases.length === 0)
       return;
+    const isDuplicate = latest && this.#open.size > 0 && now < latest.sentAt + first.shareMs(1 / 4);
+    const weight = isDuplicate ? Math.ceil(leases.length / CLAIMS_PER_WEIGHT) : 0;
     if (renewer.duplicateWeight + weight > MAX_DUPLICATE_WEIGHT)
       return;
     const url = latest ? addresses.after(latest.url) : addresses.current;
@@ -9032,10 +9034,11 @@ class RenewalGroup {
     if (isDuplicate)
       this.kind.duplicates.add(this.#latest);
     renewer.duplicateWeight += weight;
-    this.#send(this.#latest, first);
+    this.#send(this.#latest, first, leases);
   }
-  async #send(request, first) {
-    const leases = [...this.members.keys()];
+  async #send(request, first, leases) {
+    for (const lease of leases)
+      lease.openRequests++;
     const call = { onlyAt: request.url, timeoutMs: first.shareMs(1 / 2) };
     const sent = this.shared?.send(leases.map(itemOf), call) ?? first.renewAlone(call);
     const result = await sent.catch(HedgerowError.from);
@@ -9051,6 +9054,7 @@ class RenewalGroup {
     this.#open.delete(request);
     this.#discount(request);
     for (const [position, lease] of leases.entries()) {
+      lease.openRequests--;
       if (!this.members.has(lease))
         continue;
       lease.apply(outcomes[position] ?? "alone", request.sentAt, now);

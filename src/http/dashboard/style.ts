@@ -36,7 +36,7 @@ button { cursor: pointer; font-weight: 500; white-space: nowrap; }
 button:hover { border-color: var(--soft); }
 .primary, #schedule-actions button:last-child { background: var(--accent); border-color: var(--accent); color: var(--on-accent); }
 .danger { background: var(--bad); border-color: var(--bad); color: var(--on-accent); }
-[aria-disabled="true"] { opacity: 50%; cursor: default; }
+[aria-disabled="true"], fieldset:disabled :is(input, select, button) { opacity: 50%; cursor: default; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
 h2:focus-visible { outline: none; }
 table { border-collapse: collapse; width: 100%; }

@@ -25,11 +25,11 @@ export interface PageAction {
   readonly dismissal?: string;
   readonly isDestructive?: boolean;
   /** Makes the change. Returns the notice for the user. */
-  perform(attempt: Attempt): Promise<string>;
+  perform(attempt: ActionAttempt): Promise<string>;
 }
 
 /** One press of the button that confirms. */
-export interface Attempt {
+export interface ActionAttempt {
   /** The id for the action's requests. A repetition has the same one. */
   readonly id: string;
   /** Whether an earlier attempt may have taken effect. This one must then send the same requests. */
@@ -68,7 +68,7 @@ export function confirmAction(action: PageAction): void {
 class Confirmation {
   readonly #dialog = byId<HTMLDialogElement>("confirm");
   readonly #details: HTMLFieldSetElement;
-  #attempt: Attempt = { id: randomId(), isRepetition: false };
+  #attempt: ActionAttempt = { id: randomId(), isRepetition: false };
   #isBusy = false;
   #problem = "";
 

@@ -1,4 +1,4 @@
-import type { Attempt, PageAction } from "./actions.ts";
+import type { ActionAttempt, PageAction } from "./actions.ts";
 import { AlarmForm, type TypedAlarm } from "./alarm-form.ts";
 import { alarmError, alarmList, alarmTitle } from "./alarms.ts";
 import {
@@ -51,7 +51,7 @@ export function setAlarmAction(
 export async function setAlarm(
   key: string,
   { name, time }: TypedAlarm,
-  { id }: Attempt,
+  { id }: ActionAttempt,
 ): Promise<string> {
   const title = `${alarmTitle(name)} of ${keyText(key)}`;
   const { changed, fired, previous } = await changeAlarm({

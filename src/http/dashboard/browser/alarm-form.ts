@@ -1,4 +1,4 @@
-import type { Attempt } from "./actions.ts";
+import type { ActionAttempt } from "./actions.ts";
 import { alarmTitle } from "./alarms.ts";
 import { type AlarmJson, CallError, call, INVALID_ARGUMENT, reasonOf } from "./api.ts";
 import { button, element } from "./dom.ts";
@@ -61,7 +61,7 @@ export class AlarmForm {
   }
 
   /** Throws a `CallError` for an incomplete or past time, and for a name that the actor's owner does not declare. */
-  async read({ isRepetition }: Attempt): Promise<TypedAlarm> {
+  async read({ isRepetition }: ActionAttempt): Promise<TypedAlarm> {
     const { name, time } = this.#typed();
     if (isRepetition) return { name, time }; // the time may have passed since
     if (Number.isNaN(time)) refuse(this.#time, "The alarm has no time: choose a date and a time.");

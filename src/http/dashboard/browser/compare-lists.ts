@@ -8,7 +8,7 @@ const MAX_EDITS = 200;
 const MAX_STEPS = 30_000_000;
 
 /** Consecutive items that are kept, removed or added. */
-export interface Run {
+export interface DiffRun {
   readonly sign: " " | "-" | "+";
   readonly items: string[];
 }
@@ -17,14 +17,14 @@ export interface Run {
 type Match = readonly [number, number];
 
 /** Turns `before` into `after`. Between two kept runs, the removed run precedes the added one. A small change is minimal. */
-export function compareLists(before: readonly string[], after: readonly string[]): Run[] {
+export function compareLists(before: readonly string[], after: readonly string[]): DiffRun[] {
   const comparison = new Comparison();
   comparison.compare(before, after);
   return comparison.runs;
 }
 
 class Comparison {
-  readonly runs: Run[] = [];
+  readonly runs: DiffRun[] = [];
   #stepsLeft = MAX_STEPS;
 
   compare(before: readonly string[], after: readonly string[]): void {
@@ -62,7 +62,7 @@ class Comparison {
     }
   }
 
-  #add(sign: Run["sign"], items: readonly string[]): void {
+  #add(sign: DiffRun["sign"], items: readonly string[]): void {
     if (items.length === 0) return;
     const { runs } = this;
     const added = sign === "-" && runs.at(-1)?.sign === "+" ? runs.pop() : undefined;

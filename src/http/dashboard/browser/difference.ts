@@ -1,4 +1,4 @@
-import { compareLists, type Run } from "./compare-lists.ts";
+import { compareLists, type DiffRun } from "./compare-lists.ts";
 import { counted, element, multiline } from "./dom.ts";
 import { block, formatValue } from "./values.ts";
 
@@ -9,7 +9,7 @@ const CONTEXT_CHARACTERS = 40;
 /** Maximum characters that are shown of one removed or added line. */
 const MAX_LINE_CHARACTERS = 100_000;
 /** A piece of a long line. Its end depends on the content, so an insertion does not move the ends of all later pieces. */
-const PIECE = /[^\s,;:&/0]{0,31}[^]/gu;
+const PIECE = /[^\s,;:&/0]{0,31}./gsu;
 const CUT_SURROGATE = /\p{Surrogate}/gu;
 /** The browser lays out only the chunks in sight. style.ts has this number too. */
 const CHUNK_LINES = 200;
@@ -17,7 +17,7 @@ const MAX_CHUNKS = 500;
 
 /** One line of the display. */
 interface Row {
-  readonly sign: Run["sign"] | "gap";
+  readonly sign: DiffRun["sign"] | "gap";
   /** The text before the mark, the marked text, and the text after it. */
   readonly parts: readonly string[];
 }

@@ -1,4 +1,10 @@
-import { type Attempt, actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
+import {
+  type ActionAttempt,
+  actionButton,
+  confirmAction,
+  mayAct,
+  type PageAction,
+} from "./actions.ts";
 import { deleteActorAction, eraseActorAction, revertActorAction } from "./actor-actions.ts";
 import { alarmSection, historyNote, readActor, type SeenActor } from "./actor.ts";
 import {
@@ -254,7 +260,7 @@ function versionItems(shown: Versions, hasActions: boolean): HTMLLIElement[] {
 function reloading(action: PageAction): PageAction {
   const key = selected;
   const existed = versions !== null && seenOf(versions).entry !== null;
-  const perform = async (attempt: Attempt) => {
+  const perform = async (attempt: ActionAttempt) => {
     try {
       const notice = await action.perform(attempt);
       if (!existed || action.isDestructive) reloadKeyTree();
@@ -297,7 +303,7 @@ function saveDraft(draft: Draft): void {
   const stored = entry?.value ?? "";
   const text = actor ? editedState(draft.text, draft.original) : withLineEnds(draft.text, stored);
   const action = reloading(saveAction(draft.base, text));
-  const perform = async (attempt: Attempt) => {
+  const perform = async (attempt: ActionAttempt) => {
     try {
       const notice = await action.perform(attempt);
       endDraft(key);

@@ -182,10 +182,10 @@ test.each([
     "only the periodic sweep finds missed keys",
     brokenInbox.omitRequestedSweeps,
     shortSteps,
-    6,
+    126,
     [/^51 stalled/],
   ],
-  ["owners ignore all sweeps", brokenInbox.ignoreSweeps, shortSteps, 6, [/^51 stuck/]],
+  ["owners ignore all sweeps", brokenInbox.ignoreSweeps, shortSteps, 126, [/^51 stuck/]],
   ["no attempt is taken back", brokenInbox.keepBegunAttempts, rollouts, 2, [/^51 charged/]],
   [
     "a deciding attempt shares its worker",
@@ -195,7 +195,7 @@ test.each([
     [/^51 charged/],
   ],
   ["no crash decides", broken.hideLoneCrashes, troubles, 1, [/^51 not stopped/]],
-  ["a probe wakes no resting calls", brokenInbox.wakeNoRestingCalls, backlogs, 8, [/^51 stalled/]],
+  ["a probe wakes no resting calls", brokenInbox.wakeNoRestingCalls, backlogs, 68, [/^51 stalled/]],
 ])(
   "control of queued calls: if %s, the checkers find it",
   (_, breakRule, violationsOf, seed, expected) => {

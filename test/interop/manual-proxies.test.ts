@@ -1,5 +1,5 @@
 // The manual's configurations of nginx and HAProxy, with callers and workers in each language behind them. The long form has
-// both styles of Python, more calls, and the negative controls. A timed run also judges the latency.
+// both proxies, both styles of Python, more calls, and the negative controls. A timed run also judges the latency.
 import { expect, test } from "bun:test";
 import { connect } from "hedgerow/client";
 import { atEnd } from "../kit/at-end.ts";
@@ -146,7 +146,7 @@ async function slowdownsBehind(
 }
 
 POSTGRES.describe("behind the manual's proxies", () => {
-  test.each(NAMES)(
+  test.each(LONG ? NAMES : NAMES.slice(0, 1))(
     "restarting three nodes in turn behind %s fails no call, and runs none twice",
     (name) =>
       conclusively(async () => {

@@ -92,7 +92,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   getActor: { names: { key: "read" }, others: "", request: (key) => ({ key }) },
   changeAlarm: {
     names: { key: "write" },
-    others: "name retry set cancel",
+    others: "id name retry set cancel",
     request: (key) => ({ key, cancel: true }),
   },
   eraseActor: {
@@ -139,10 +139,10 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   cancelWait: { names: {}, others: "waitId", request: (waitId) => ({ waitId }) },
   claims: named("read"),
   revokeLock: named("write", "token"),
-  revokePermit: named("write", "owner", { owner: "o" }),
+  revokePermit: named("write", "owner permitId", { owner: "o" }),
   scheduleRuns: named("read"),
-  runSchedule: named("write"),
-  repeatRun: named("write", "time", { time: "2020-01-01T00:00:00Z" }),
+  runSchedule: named("write", "id"),
+  repeatRun: named("write", "time id", { time: "2020-01-01T00:00:00Z" }),
   pauseSchedule: named("write"),
   resumeSchedule: named("write"),
   deleteSchedule: named("write"),

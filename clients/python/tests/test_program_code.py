@@ -149,6 +149,38 @@ def test_the_records_of_libraries_leave_the_loop_too(node: Node, caplog: pytest.
         assert set(loops) == {None}
 
 
+def test_a_record_factory_runs_beside_the_loop_and_its_error_loses_no_record(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    loops, handled = set[object](), list[tuple[str, str, str | None]]()
+    default_factory = logging.getLogRecordFactory()
+
+    def make_record(*arguments: Any) -> logging.LogRecord:
+        record = default_factory(*arguments)
+        if record.name == "hedgerow":
+            loops.add(asyncio._get_running_loop())
+            record.user = {"first": "ann"}[record.msg]
+        return record
+
+    def emit(record: Any) -> None:
+        handled.append((record.getMessage(), record.user, record.threadName))
+
+    async def main() -> None:
+        log_queue.protect_loop(asyncio.get_running_loop())
+        logging.getLogger("hedgerow").warning("first")
+        logging.getLogger("hedgerow").warning("second")
+
+    logging.setLogRecordFactory(make_record)
+    try:
+        with handling(emit):
+            asyncio.run(main())
+            until(lambda: not log_queue._records)
+    finally:
+        logging.setLogRecordFactory(default_factory)
+    assert (loops, handled) == ({None}, [("first", "ann", threading.current_thread().name)])
+    assert "hedgerow: second" in capsys.readouterr().err
+
+
 def test_a_failure_is_read_on_its_thread_and_logged_in_its_context(server: Node) -> None:
     tag, tags, loops = contextvars.ContextVar("tag", default=""), set[str](), set[object]()
 
@@ -207,7 +239,7 @@ import asyncio, logging, time
 from hedgerow._runtime import log_queue
 log_queue.flush_log.__defaults__ = ({1 if seconds == LONG else LONG},)
 class Slow(logging.Handler):
-    def handle(self, record):
+    def emit(self, record):
         time.sleep({seconds})
         print("handled:", record.getMessage())
 logging.root.addHandler(Slow())

@@ -9,7 +9,10 @@ import sys
 import time
 import traceback
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
+from typing import Any
 from weakref import WeakSet
 
 from .._log import logger
@@ -25,6 +28,8 @@ _EXIT_TIMEOUT = 10
 _POLL_INTERVAL = 0.005
 _LOGGERS = ("hedgerow", "asyncio", "pyqwest", "pyqwest.access", "py.warnings")
 """The loggers that are used on a client's loop, beside those of OpenTelemetry's modules."""
+_ORIGIN = ("created", "msecs", "relativeCreated", "thread", "threadName", "taskName")
+"""The attributes of a record that say when and where it was logged."""
 
 _protected_loops = WeakSet[asyncio.AbstractEventLoop]()
 _thread = helper_threads.HelperThreads("hedgerow-log", limit=1)
@@ -33,8 +38,19 @@ _records: deque[tuple[logging.LogRecord, contextvars.Context]] = deque()
 _dropped = 0
 
 
+class _PlainRecord(logging.LogRecord):
+    """A record without the work of the program's record factory, which may raise or block as a handler does."""
+
+    make: Callable[[], logging.LogRecord]
+
+    def complete(self) -> logging.LogRecord:
+        record = self.make()
+        vars(record).update({name: getattr(self, name) for name in _ORIGIN})
+        return record
+
+
 def protect_loop(loop: asyncio.AbstractEventLoop) -> None:
-    """From now on, no handler, filter or formatter gets the records of the client and its libraries on this loop."""
+    """From now on, the records of the client and its libraries run no code of the program on this loop."""
     if loop not in _protected_loops:
         _install_filters()
         _protected_loops.add(loop)
@@ -55,8 +71,17 @@ def flush_log(timeout: float = _EXIT_TIMEOUT) -> None:
             return
         time.sleep(_POLL_INTERVAL)
     with suppress(IndexError):  # no record is left
+        _unlock_handlers(logging.getLogger(_records[0][0].name))
         while True:
             _print(_records.popleft()[0])
+
+
+def _unlock_handlers(each: logging.Logger | None) -> None:
+    """A handler that hangs keeps its lock, for which `logging` would wait at the exit."""
+    while each is not None:
+        for handler in each.handlers:
+            handler.createLock()
+        each = each.parent
 
 
 def _install_filters() -> None:
@@ -66,11 +91,29 @@ def _install_filters() -> None:
     for each in map(logging.getLogger, (*_LOGGERS, *tracing)):
         if _pass_or_enqueue not in each.filters:
             each.filters.insert(0, _pass_or_enqueue)
+            vars(each)["makeRecord"] = partial(_make_record, each)
+
+
+def _is_on_protected_loop() -> bool:
+    return (loop := asyncio._get_running_loop()) is not None and loop in _protected_loops
+
+
+def _make_record(each: logging.Logger, *arguments: Any, **options: Any) -> logging.LogRecord:
+    if _is_on_protected_loop() and not options:  # `logging` itself passes none
+        return _plain_record(each, *arguments)
+    return type(each).makeRecord(each, *arguments, **options)
+
+
+def _plain_record(each: logging.Logger, *arguments: Any) -> _PlainRecord:
+    """Takes the arguments of `makeRecord`, whose first seven are those of a record."""
+    record = _PlainRecord(*arguments[:7])
+    record.make = partial(type(each).makeRecord, each, *arguments)
+    return record
 
 
 def _pass_or_enqueue(record: logging.LogRecord) -> bool:
     global _dropped
-    if (loop := asyncio._get_running_loop()) is None or loop not in _protected_loops:
+    if not _is_on_protected_loop():
         return True
     if len(_records) < _MAX_RECORDS:
         _records.append((record, contextvars.copy_context()))
@@ -86,7 +129,7 @@ def _handle_next() -> None:
     if count := _dropped:
         _dropped -= count
         text = "%d log records were dropped, since the log's handlers are too slow: put them behind a QueueHandler"
-        _handle(logging.LogRecord(logger.name, logging.WARNING, __file__, 0, text, (count,), None))
+        _handle(_plain_record(logger, logger.name, logging.WARNING, __file__, 0, text, (count,), None))
     with suppress(IndexError):  # `flush_log` has taken the record
         record, context = _records[0]
         context.run(_handle, record)
@@ -96,7 +139,7 @@ def _handle_next() -> None:
 def _handle(record: logging.LogRecord) -> None:
     try:
         with helper_threads.program_context():
-            logging.getLogger(record.name).handle(record)
+            logging.getLogger(record.name).handle(record.complete() if isinstance(record, _PlainRecord) else record)
     except BaseException:
         _print(record)
         with suppress(BaseException):

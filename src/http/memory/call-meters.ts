@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
-import { HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { ActorService, HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BodyMeter } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -48,6 +48,7 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.spillClose,
     methods.spillFree,
     methods.status,
+    ActorService.method.listRunningSteps,
   ].map(pathOf),
 );
 

@@ -65,9 +65,9 @@ type StepInfo struct {
 	Kind string
 	// The method, or the alarm's name. Empty if it has none, or if that is not known yet.
 	Name string
-	// "handler" while it runs. Otherwise it waits for a "worker", a "slot" or the "database".
+	// "handler" while it runs. Otherwise it waits for a "worker", a "slot", "memory" or the "database".
 	Stage string
-	// Name of the process. Empty while none has the step, and for a token that may only read.
+	// Name of the process. Empty while none has the step, and for a scope that may not write the key.
 	Worker string
 	Age    time.Duration
 	// Number of direct calls that wait for the step's end.

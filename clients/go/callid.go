@@ -36,7 +36,7 @@ func IDTTL(ttl time.Duration) IDOption {
 //
 // If the called node fails, the client retries the call, but only once: a call that crashes the process that handles it
 // could otherwise crash one pod after another. The client ends that retry before the id can expire. If the node is only
-// silent, the client sends one duplicate after half of the timeout.
+// silent, the client sends one duplicate after half of [Config.Timeout], or of the time until an earlier deadline of ctx.
 func (c *Client) SendToOwnerOnce(ctx context.Context, key, id string, data []byte, options ...IDOption) ([]byte, error) {
 	request := &pb.SendToOwnerOnceRequest{Key: key, Id: id, Data: data, Callers: callersOf(ctx)}
 	for _, option := range options {

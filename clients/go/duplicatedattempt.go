@@ -77,8 +77,7 @@ func (r *attemptRace[Response]) sendDuplicates(
 	for due := 0; due < maxDuplicates && awaitDuplicate(ctx, dueAt); due++ {
 		if retries.client.duplicateLimit.admit() {
 			retries.hadUnknownOutcome = retries.policy.writes || retries.policy.hasCallID
-			silent.reconnect()
-			retries.client.current.CompareAndSwap(silent, retries.client.endpointAfter(silent))
+			retries.client.leaveSilent(silent)
 			to := retries.client.current.Load()
 			r.start(func() (Response, error) { return attemptCall(ctx, to, retries.policy, time.Until(deadline), attempt) })
 		}

@@ -61,9 +61,9 @@ class StepInfo:
     name: str
     """The method, or the alarm's name. Empty if it has none, or if that is not known yet."""
     stage: str
-    """`handler` while it runs. Otherwise it waits for a `worker`, a `slot` or the `database`."""
+    """`handler` while it runs. Otherwise it waits for a `worker`, a `slot`, `memory` or the `database`."""
     worker: str | None
-    """Name of the process. None while none has the step, and for a token that may only read."""
+    """Name of the process. None while none has the step, and for a scope that may not write the key."""
     age: timedelta
     waiting_calls: int
     """Number of direct calls that wait for the step's end."""

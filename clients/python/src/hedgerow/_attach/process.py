@@ -148,7 +148,7 @@ class AttachedProcess:
             if (tolerated := self._retries.last_error("attach")) is not None and is_misrouted(tolerated):
                 raise tolerated
             problem = f"{self._addresses} did not respond in time"
-            silence = f"{problem}: check that its node runs, or raise attach_timeout"
+            silence = f"{problem}: see `hedgerow doctor`, or raise attach_timeout"
             last = self._outages.last_error or self._retries.last_error("watch") or tolerated
             raise HedgerowError("unavailable", silence if last is None else last.message) from last
 

@@ -1764,9 +1764,9 @@ interface StepInfo {
     readonly kind: string;
     /** The method, or the alarm's name. Empty if it has none, or if that is not known yet. */
     readonly name: string;
-    /** `handler` while it runs. Otherwise it waits for a `worker`, a `slot` or the `database`. */
+    /** `handler` while it runs. Otherwise it waits for a `worker`, a `slot`, `memory` or the `database`. */
     readonly stage: string;
-    /** Name of the process; null while none has the step, and for a token that may only read. */
+    /** Name of the process; null while none has the step, and for a scope that may not write the key. */
     readonly worker: string | null;
     readonly ageMs: number;
     /** Number of direct calls that wait for the step's end. */

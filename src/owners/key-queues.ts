@@ -282,7 +282,7 @@ export class KeyQueues {
   #blockedError(queue: KeyQueue, timeoutMs: number): HedgerowError | null {
     const problem = this.#storeProblem(queue, timeoutMs);
     if (problem === null) return null;
-    return behindStoreError(problem, Math.ceil((1 - MAX_WAIT_SHARE) * timeoutMs));
+    return behindStoreError(problem, (1 - MAX_WAIT_SHARE) * timeoutMs);
   }
 
   #stuckError(queue: KeyQueue): HedgerowError {

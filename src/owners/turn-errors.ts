@@ -68,16 +68,17 @@ export function notStartedError(
 
 /** The error of a message behind a turn that waits for the database. */
 export function behindStoreError(problem: string, restMs: number): HedgerowError {
-  return notStartedError("unavailable", storeUnavailableError(problem).message, restMs);
+  const why = storeUnavailableError(problem).message;
+  return notStartedError("unavailable", why, finalDelayMs(restMs));
 }
 
-/** `restMs`: the rest of the message's timeout. The delay keeps its sender from another attempt. */
+/** `restMs`: the rest of the message's timeout. */
 export function slotError(
   key: string,
   restMs: number,
   fullWorkers: string | null = null,
 ): HedgerowError {
-  const delayMs = Math.ceil(restMs) + REPLY_MARGIN.maxMs;
+  const delayMs = finalDelayMs(restMs);
   if (fullWorkers !== null) {
     const why = `an alarm or an earlier call of ${JSON.stringify(key)} must run first, and ${fullWorkers}`;
     return notStartedError("unavailable", why, delayMs);
@@ -100,6 +101,11 @@ export function cycleError(cycle: readonly Caller[]): HedgerowError {
   const keys = cycle.map(({ key }) => JSON.stringify(key));
   const problem = `the handlers of keys wait in a cycle, ${[...keys, keys[0]].join(" -> ")}`;
   return new HedgerowError("conflict", `sendToOwner: ${problem}: do not await this message`);
+}
+
+/** A retry delay that keeps the sender from another attempt. Beyond `restMs` it still has its margin for the response. */
+function finalDelayMs(restMs: number): number {
+  return Math.ceil(restMs) + REPLY_MARGIN.maxMs;
 }
 
 function describeHandler({ key, id, busyMs }: BusyHandler): string {

@@ -45,6 +45,16 @@ describe.each([
     expect(story.handlers.seen).toEqual([]);
   });
 
+  test("fails once behind a slow read, with time left for the error's way", () => {
+    const story = new StepStory({ nodes });
+    story.cluster.storeFaults.lateMs = (_, what) => (what === "get" ? 2_000 : 0);
+    story.start("move", { timeoutMs: 3_000 }).catch(() => {});
+    story.pass(10);
+    const { error, tookMs } = story.outcome(story.start("move", { timeoutMs: 1_000 }));
+    expect(error).toMatchObject(failure("unavailable", "check the database"));
+    expect(tookMs).toBeWithin(850, 920);
+  });
+
   test("names the database if its commit is late, and does not say that nothing was done", () => {
     const story = new StepStory({ nodes });
     story.cluster.storeFaults.lateMs = (_, what) => (what === "commit" ? 800 : 0);

@@ -13848,8 +13848,9 @@ type RenewAttachmentRequest struct {
 	Roles *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
 	// The failures of the process's tasks. Absent: none.
 	TaskFailures *TaskFailures `protobuf:"bytes,6,opt,name=task_failures,json=taskFailures,proto3" json:"task_failures,omitempty"`
-	// For a worker with `max_threads`: the number of handlers that still run for its earlier attachments. Absent: 0.
-	EarlierHandlers *uint32 `protobuf:"varint,7,opt,name=earlier_handlers,json=earlierHandlers,proto3,oneof" json:"earlier_handlers,omitempty"`
+	// For a worker with `max_threads`: the numbers of steps that still run for its earlier attachments. A key is a
+	// RunningStep.kind, a space and the prefix, such as `alarm orders/`.
+	EarlierHandlers map[string]uint32 `protobuf:"bytes,7,rep,name=earlier_handlers,json=earlierHandlers,proto3" json:"earlier_handlers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -13926,11 +13927,11 @@ func (x *RenewAttachmentRequest) GetTaskFailures() *TaskFailures {
 	return nil
 }
 
-func (x *RenewAttachmentRequest) GetEarlierHandlers() uint32 {
-	if x != nil && x.EarlierHandlers != nil {
-		return *x.EarlierHandlers
+func (x *RenewAttachmentRequest) GetEarlierHandlers() map[string]uint32 {
+	if x != nil {
+		return x.EarlierHandlers
 	}
-	return 0
+	return nil
 }
 
 // How often the tasks of an attached process have failed. The first three fields count from the start of the attachment,
@@ -17926,7 +17927,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0f_relays_streamsB\x14\n" +
 	"\x12_runs_named_alarmsB\f\n" +
 	"\n" +
-	"_is_worker\"\xd0\x02\n" +
+	"_is_worker\"\xb4\x03\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -17935,9 +17936,11 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12*\n" +
 	"\x06in_use\x18\x04 \x01(\v2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n" +
 	"\x05roles\x18\x05 \x01(\v2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n" +
-	"\rtask_failures\x18\x06 \x01(\v2\x19.hedgerow.v1.TaskFailuresR\ftaskFailures\x12.\n" +
-	"\x10earlier_handlers\x18\a \x01(\rH\x00R\x0fearlierHandlers\x88\x01\x01B\x13\n" +
-	"\x11_earlier_handlers\"\x82\x01\n" +
+	"\rtask_failures\x18\x06 \x01(\v2\x19.hedgerow.v1.TaskFailuresR\ftaskFailures\x12c\n" +
+	"\x10earlier_handlers\x18\a \x03(\v28.hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntryR\x0fearlierHandlers\x1aB\n" +
+	"\x14EarlierHandlersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\x82\x01\n" +
 	"\fTaskFailures\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n" +
@@ -18318,7 +18321,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 255)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 256)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
@@ -18575,16 +18578,17 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	nil,                                // 252: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	nil,                                // 253: hedgerow.v1.OpenStreamRequest.MetadataEntry
 	nil,                                // 254: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 255: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 256: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 257: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 258: google.protobuf.Duration
+	nil,                                // 255: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	nil,                                // 256: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 257: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 258: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 259: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	257, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	258, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -18595,37 +18599,37 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	258, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	259, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
 	250, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	258, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	259, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	258, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	257, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	259, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	258, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	257, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	257, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	258, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	257, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	258, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	258, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	259, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	257, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	257, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	258, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	258, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	258, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	259, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
 	251, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
@@ -18633,7 +18637,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	253, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	258, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	259, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -18642,7 +18646,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	258, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	259, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -18655,24 +18659,24 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	258, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	258, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	258, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	258, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	258, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	258, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	258, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	259, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	259, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	259, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	259, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	259, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	259, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	259, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	99,  // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	99,  // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	100, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	100, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	258, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	258, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	257, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	259, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	259, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	258, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	100, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	258, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	259, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	100, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	258, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	259, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	109, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	112, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
 	254, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
@@ -18681,7 +18685,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	123, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	257, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	258, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
 	129, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
 	126, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	35,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
@@ -18690,47 +18694,47 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	129, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
 	130, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
 	133, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
-	258, // 109: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
-	258, // 110: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
-	258, // 111: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
-	258, // 112: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
+	259, // 109: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	259, // 110: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	259, // 111: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
+	259, // 112: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
 	129, // 113: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
 	134, // 114: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
 	130, // 115: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
 	133, // 116: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
 	129, // 117: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
-	258, // 118: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
-	257, // 119: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	259, // 118: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	258, // 119: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
 	123, // 120: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
 	123, // 121: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	257, // 122: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	258, // 122: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
 	142, // 123: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	257, // 124: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	257, // 125: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	258, // 124: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	258, // 125: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	143, // 126: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	257, // 127: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	257, // 128: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	257, // 129: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	257, // 130: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	258, // 127: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	258, // 128: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	258, // 129: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	258, // 130: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	143, // 131: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	143, // 132: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	257, // 133: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	258, // 133: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
 	143, // 134: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	152, // 135: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
 	142, // 136: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
 	142, // 137: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	258, // 138: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	258, // 139: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	259, // 138: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	259, // 139: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	143, // 140: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	258, // 141: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	259, // 141: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
 	159, // 142: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	258, // 143: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	259, // 143: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	163, // 144: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
 	167, // 145: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	258, // 146: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	259, // 146: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
 	143, // 147: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	171, // 148: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	258, // 149: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	259, // 149: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	173, // 150: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	174, // 151: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	174, // 152: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -18751,7 +18755,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	200, // 167: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
 	87,  // 168: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
 	91,  // 169: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	258, // 170: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	259, // 170: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
 	201, // 171: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
 	232, // 172: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
 	203, // 173: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
@@ -18759,212 +18763,213 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	206, // 175: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
 	205, // 176: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
 	207, // 177: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	258, // 178: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	259, // 178: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
 	212, // 179: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
 	213, // 180: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
 	210, // 181: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	212, // 182: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	258, // 183: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	258, // 184: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	258, // 185: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	255, // 186: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	216, // 187: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	19,  // 188: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 189: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	218, // 190: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	217, // 191: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	256, // 192: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	257, // 193: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	219, // 194: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	220, // 195: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	222, // 196: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	223, // 197: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	226, // 198: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	224, // 199: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	221, // 200: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	19,  // 201: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	249, // 202: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	224, // 203: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	233, // 204: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	238, // 205: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	238, // 206: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	236, // 207: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	237, // 208: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	241, // 209: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	257, // 210: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	241, // 211: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	247, // 212: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 213: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 214: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 215: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 216: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 217: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 218: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 219: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 220: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 221: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 222: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 223: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 224: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 225: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 226: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 227: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 228: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 229: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 230: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 231: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 232: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 233: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 234: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 235: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 236: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 237: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 238: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 239: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 240: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	89,  // 241: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	91,  // 242: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	93,  // 243: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	95,  // 244: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	97,  // 245: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	101, // 246: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	103, // 247: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	105, // 248: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	107, // 249: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	110, // 250: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	113, // 251: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	115, // 252: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	117, // 253: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	121, // 254: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	124, // 255: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	140, // 256: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	144, // 257: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	146, // 258: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	153, // 259: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	155, // 260: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	157, // 261: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	159, // 262: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	163, // 263: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	168, // 264: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	170, // 265: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	175, // 266: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	177, // 267: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	179, // 268: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	181, // 269: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	183, // 270: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	185, // 271: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	187, // 272: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	189, // 273: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	191, // 274: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	193, // 275: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	195, // 276: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	202, // 277: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	209, // 278: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	214, // 279: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	225, // 280: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	228, // 281: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	230, // 282: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	161, // 283: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	165, // 284: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	148, // 285: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	150, // 286: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	127, // 287: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	131, // 288: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
-	136, // 289: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	138, // 290: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	234, // 291: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	239, // 292: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	242, // 293: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	246, // 294: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	244, // 295: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	3,   // 296: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 297: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 298: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 299: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 300: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 301: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 302: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 303: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 304: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 305: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 306: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 307: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 308: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 309: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 310: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 311: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 312: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 313: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 314: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 315: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 316: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 317: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 318: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 319: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 320: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 321: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 322: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 323: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	90,  // 324: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	92,  // 325: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	94,  // 326: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	96,  // 327: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	98,  // 328: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	102, // 329: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	104, // 330: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	106, // 331: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	108, // 332: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	111, // 333: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	114, // 334: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	116, // 335: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	118, // 336: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	122, // 337: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	125, // 338: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	141, // 339: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	145, // 340: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	147, // 341: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	154, // 342: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	156, // 343: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	158, // 344: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	160, // 345: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	164, // 346: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	169, // 347: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	172, // 348: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	176, // 349: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	178, // 350: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	180, // 351: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	182, // 352: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	184, // 353: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	186, // 354: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	188, // 355: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	190, // 356: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	192, // 357: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	194, // 358: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	196, // 359: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	208, // 360: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	211, // 361: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	215, // 362: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	227, // 363: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	229, // 364: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	231, // 365: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	162, // 366: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	166, // 367: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	149, // 368: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	151, // 369: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	128, // 370: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	132, // 371: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
-	137, // 372: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	139, // 373: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	235, // 374: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	240, // 375: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	243, // 376: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	248, // 377: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	245, // 378: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	296, // [296:379] is the sub-list for method output_type
-	213, // [213:296] is the sub-list for method input_type
-	213, // [213:213] is the sub-list for extension type_name
-	213, // [213:213] is the sub-list for extension extendee
-	0,   // [0:213] is the sub-list for field type_name
+	255, // 182: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	212, // 183: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	259, // 184: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	259, // 185: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	259, // 186: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	256, // 187: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	216, // 188: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	19,  // 189: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	1,   // 190: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	218, // 191: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	217, // 192: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	257, // 193: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	258, // 194: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	219, // 195: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	220, // 196: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	222, // 197: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	223, // 198: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	226, // 199: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	224, // 200: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	221, // 201: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	19,  // 202: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	249, // 203: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	224, // 204: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	233, // 205: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	238, // 206: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	238, // 207: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	236, // 208: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	237, // 209: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	241, // 210: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	258, // 211: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	241, // 212: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	247, // 213: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	2,   // 214: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	22,  // 215: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	25,  // 216: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	29,  // 217: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	31,  // 218: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	33,  // 219: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	38,  // 220: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	36,  // 221: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	41,  // 222: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	43,  // 223: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	45,  // 224: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	47,  // 225: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	49,  // 226: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	51,  // 227: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	54,  // 228: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	59,  // 229: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	62,  // 230: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	64,  // 231: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	66,  // 232: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	69,  // 233: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	20,  // 234: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	71,  // 235: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	73,  // 236: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	75,  // 237: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	78,  // 238: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	80,  // 239: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	85,  // 240: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	87,  // 241: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	89,  // 242: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	91,  // 243: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	93,  // 244: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	95,  // 245: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	97,  // 246: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	101, // 247: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	103, // 248: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	105, // 249: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	107, // 250: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	110, // 251: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	113, // 252: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	115, // 253: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	117, // 254: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	121, // 255: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	124, // 256: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	140, // 257: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	144, // 258: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	146, // 259: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	153, // 260: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	155, // 261: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	157, // 262: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	159, // 263: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	163, // 264: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	168, // 265: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	170, // 266: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	175, // 267: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	177, // 268: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	179, // 269: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	181, // 270: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	183, // 271: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	185, // 272: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	187, // 273: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	189, // 274: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	191, // 275: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	193, // 276: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	195, // 277: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	202, // 278: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	209, // 279: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	214, // 280: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	225, // 281: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	228, // 282: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	230, // 283: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	161, // 284: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	165, // 285: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	148, // 286: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	150, // 287: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	127, // 288: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	131, // 289: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	136, // 290: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	138, // 291: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	234, // 292: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	239, // 293: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	242, // 294: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	246, // 295: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	244, // 296: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	3,   // 297: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	24,  // 298: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	28,  // 299: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	30,  // 300: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	32,  // 301: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	34,  // 302: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	39,  // 303: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	37,  // 304: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	42,  // 305: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	44,  // 306: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	46,  // 307: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	48,  // 308: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	50,  // 309: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	53,  // 310: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	56,  // 311: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	61,  // 312: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	63,  // 313: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	65,  // 314: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	67,  // 315: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	70,  // 316: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	21,  // 317: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	72,  // 318: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	74,  // 319: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	77,  // 320: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	79,  // 321: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	81,  // 322: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	86,  // 323: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	88,  // 324: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	90,  // 325: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	92,  // 326: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	94,  // 327: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	96,  // 328: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	98,  // 329: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	102, // 330: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	104, // 331: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	106, // 332: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	108, // 333: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	111, // 334: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	114, // 335: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	116, // 336: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	118, // 337: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	122, // 338: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	125, // 339: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	141, // 340: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	145, // 341: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	147, // 342: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	154, // 343: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	156, // 344: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	158, // 345: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	160, // 346: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	164, // 347: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	169, // 348: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	172, // 349: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	176, // 350: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	178, // 351: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	180, // 352: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	182, // 353: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	184, // 354: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	186, // 355: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	188, // 356: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	190, // 357: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	192, // 358: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	194, // 359: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	196, // 360: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	208, // 361: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	211, // 362: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	215, // 363: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	227, // 364: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	229, // 365: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	231, // 366: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	162, // 367: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	166, // 368: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	149, // 369: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	151, // 370: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	128, // 371: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	132, // 372: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	137, // 373: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	139, // 374: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	235, // 375: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	240, // 376: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	243, // 377: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	248, // 378: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	245, // 379: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	297, // [297:380] is the sub-list for method output_type
+	214, // [214:297] is the sub-list for method input_type
+	214, // [214:214] is the sub-list for extension type_name
+	214, // [214:214] is the sub-list for extension extendee
+	0,   // [0:214] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -19065,7 +19070,6 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[206].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[207].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[209].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[211].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}
@@ -19088,7 +19092,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   255,
+			NumMessages:   256,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

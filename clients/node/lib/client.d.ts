@@ -8518,11 +8518,14 @@ type RenewAttachmentRequest = Message<"hedgerow.v1.RenewAttachmentRequest"> & {
      */
     taskFailures?: TaskFailures | undefined;
     /**
-     * For a worker with `max_threads`: the number of handlers that still run for its earlier attachments. Absent: 0.
+     * For a worker with `max_threads`: the numbers of steps that still run for its earlier attachments. A key is a
+     * RunningStep.kind, a space and the prefix, such as `alarm orders/`.
      *
-     * @generated from field: optional uint32 earlier_handlers = 7;
+     * @generated from field: map<string, uint32> earlier_handlers = 7;
      */
-    earlierHandlers?: number | undefined;
+    earlierHandlers: {
+        [key: string]: number;
+    };
 };
 /**
  * Describes the message hedgerow.v1.RenewAttachmentRequest.

@@ -2,7 +2,7 @@
 
 import threading
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -35,7 +35,7 @@ class Shop:
         self._cluster = stack.enter_context(connect(node.url))
         self._callers = stack.enter_context(ThreadPoolExecutor(4 * THREADS))
 
-    def start_worker(self, node: Node, name: str, threads: int = THREADS) -> None:
+    def start_worker(self, node: Node, name: str, threads: int = THREADS, more_prefixes: Sequence[str] = ()) -> None:
         def on_message(_: State, data: bytes, step: hedgerow.Step) -> str:
             if data == b"hang":
                 self._hang(step)
@@ -52,7 +52,8 @@ class Shop:
             self.reminded.append(name)
 
         keys = hedgerow.KeyState(State, on_message=on_message, alarms=[charge, remind])
-        self._stack.enter_context(attach(node.url, key_states={self._prefix: keys}, max_handler_threads=threads))
+        key_states = dict.fromkeys([self._prefix, *more_prefixes], keys)
+        self._stack.enter_context(attach(node.url, key_states=key_states, max_handler_threads=threads))
         self._stack.callback(self._gate.set)
 
     def call(self, key: object, message: str = "", timeout: float = TIMEOUT) -> str:
@@ -123,6 +124,16 @@ def test_after_a_restart_of_its_home_a_worker_with_eight_hung_calls_still_gets_n
         shop.start_worker(node, "idle")
         until(has_both_workers)
         assert shop.call_many() == {"idle"}
+
+
+def test_after_a_restart_of_its_home_a_worker_with_eight_hung_calls_still_serves_another_prefix(tmp_path: Path) -> None:
+    with worker_node(tmp_path) as node, ExitStack() as stack:
+        shop = Shop(stack, node, PREFIXES[0])
+        shop.start_worker(node, "only", more_prefixes=[PREFIXES[1]])
+        shop.hang_calls(THREADS)
+        node.stop()
+        node.start()
+        assert Shop(stack, node, PREFIXES[1]).call(1, timeout=LONG / 2) == "only"
 
 
 def test_if_all_workers_are_full_the_error_has_the_limit_and_each_fix_works(

@@ -20,12 +20,11 @@ import type { BusyKey, TurnStage } from "../../owners/key-queues.ts";
 import type { Owners } from "../../owners/owners.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { HandlerCalls, OpenHandlerCall } from "../steps/handler-calls.ts";
+import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
 import { type StepCause, stepKindOf, stepNameOf } from "../steps/step-names.ts";
 
 /** Maximum handlers in one node's report. */
 const MAX_HANDLERS = 1_000;
-/** Share of a process's threads that each kind of step of a prefix gets even while all are taken. */
-const RESERVE_SHARE = 0.25;
 
 /** What a turn without an open call of its handler waits for. In the stage "handler", other steps keep it back. */
 const WAITS: Readonly<Record<TurnStage, string>> = {
@@ -228,8 +227,7 @@ function attachedProcessOf({ process, outbox, stateHandlers }: Attachment): Hand
     const cause = { data: isAlarm === true ? null : data, isQueued, alarmName };
     return [{ key, prefix, messageId, cause, since, isAbandoned: message.signal.aborted }];
   });
-  const limits = stateHandlers.prefixes.map((each) => stateHandlers.maxThreads(each) ?? Infinity);
-  return { name: process, capacity: Math.min(...limits), handlers: handlers.toArray() };
+  return { name: process, capacity: threadLimitOf(stateHandlers), handlers: handlers.toArray() };
 }
 
 interface PlacedHandler {
@@ -249,7 +247,7 @@ function withThreads({ name, capacity, handlers }: HandlerProcess): PlacedHandle
     const { key, prefix, cause, isAbandoned } = handler;
     const kind = `${stepKindOf(cause)} ${prefix}`;
     const threads = threadsByKind.get(kind) ?? 0;
-    const isFree = keys.size < capacity || (capacity > 1 && threads < RESERVE_SHARE * capacity);
+    const isFree = hasFreeThread(capacity, keys.size, threads);
     const hasThread = isAbandoned || (isFree && !keys.has(key));
     if (hasThread) {
       keys.add(key);

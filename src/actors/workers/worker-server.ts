@@ -194,10 +194,7 @@ export class WorkerServer extends AttachServer {
     const sessionHeldForMs = this.node.owners.shardHolder.sessionHeldForMs || Infinity;
     const forMs = Math.floor(Math.min(worker.maxGrantMs(), MIN_CLOCK_RATE * sessionHeldForMs));
     const shardTokens = worker.renew(request, forMs);
-    const { earlierHandlers = 0 } = request;
-    const hasFreedThreads = earlierHandlers < worker.slots.earlierHandlers;
-    worker.slots.earlierHandlers = earlierHandlers;
-    if (hasFreedThreads) this.home.admitWaiters();
+    if (worker.slots.setEarlierHandlers(request.earlierHandlers)) this.home.admitWaiters();
     if (worker.takesSteps !== takesSteps) this.directory.publishSoon();
     const minMs = Math.min(MIN_RENEW_AFTER_MS, attachment.leaseMs / 10);
     const unserved = this.unservedError(attachment.stateHandlers);

@@ -3,12 +3,12 @@ import { NamedCounts } from "../../concurrency/named-counts.ts";
 import { SERVICE_BOUNDS } from "../../messaging/service-bounds.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import { nameShareOf } from "../alarms/attempts/attempt-names.ts";
+import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
+import type { StepKind } from "../steps/step-names.ts";
 import type { StepCall } from "./step-call.ts";
 
 /** Maximum attempts of all prefixes in one worker. Messages keep the rest of its handlers. */
 const MAX_ATTEMPTS = (7 / 8) * SERVICE_BOUNDS.running;
-/** Share of a Python worker's threads that each kind of step may use even beyond their limit, as in its `work_queue.py`. */
-const RESERVED_THREAD_SHARE = 1 / 4;
 
 /** What decides whether a step gets a slot. */
 export interface SlotRequest {
@@ -26,17 +26,19 @@ export function attemptLimitOf(handlers: ProcessStateHandlers, prefix: string): 
   return Math.min(declared, handlers.maxThreads(prefix) ?? Infinity);
 }
 
-/** The messages, the alarms and the queued calls of each prefix are three kinds of steps. */
+/** The messages, the alarms and the queued calls of each prefix are three kinds of steps. Renewals use these names too. */
 export function kindOf({ step: { prefix, isAlarm, isQueued } }: SlotRequest): string {
-  return `${isAlarm ? "alarm" : isQueued ? "queued" : "message"} ${prefix}`;
+  const kind: StepKind = isAlarm ? "alarm" : isQueued ? "queued_call" : "call";
+  return `${kind} ${prefix}`;
 }
 
 /** Counts the steps that run in one worker, for all owners together. A step with a slot begins there at once. */
 export class WorkerSlots {
   /** The worker's limit of threads, which all its prefixes share; Infinity if it has none. */
   readonly threads: number;
-  /** The handlers that still run for the worker's earlier attachments, as after its home's stop. Their kinds are unknown. */
-  earlierHandlers = 0;
+  /** The handlers that still run for the worker's earlier attachments, as after its home's stop. */
+  #earlierByKind: Readonly<Record<string, number>> = {};
+  #earlier = 0;
   readonly #byKind = new NamedCounts();
   /** These two count only attempts. */
   readonly #byPrefix = new NamedCounts();
@@ -47,9 +49,15 @@ export class WorkerSlots {
   #attempts = 0;
 
   constructor(private readonly handlers: ProcessStateHandlers) {
-    this.threads = Math.min(
-      ...handlers.prefixes.map((each) => handlers.maxThreads(each) ?? Infinity),
-    );
+    this.threads = threadLimitOf(handlers);
+  }
+
+  /** Applies a renewal's `earlierHandlers`. Returns whether any of them have ended. */
+  setEarlierHandlers(byKind: Readonly<Record<string, number>>): boolean {
+    const before = this.#earlier;
+    this.#earlierByKind = byKind;
+    this.#earlier = Object.values(byKind).reduce((sum, count) => sum + count, 0);
+    return this.#earlier < before;
   }
 
   hasFree(request: SlotRequest): boolean {
@@ -63,8 +71,11 @@ export class WorkerSlots {
     switch (this.#reachedLimit(request)) {
       case null:
         return null;
-      case "threads":
-        return `a worker with ${this.threads} threads runs ${this.#steps + this.earlierHandlers} handlers`;
+      case "threads": {
+        const text = `a worker with ${this.threads} threads runs ${this.#steps + this.#earlier} handlers`;
+        if (this.#earlier === 0) return text;
+        return `${text}, of which ${this.#earlier} are not listed, since they began before it attached again`;
+      }
       case "prefix":
         return `a worker runs its limit of ${limit} alarms and queued calls`;
       case "name":
@@ -118,13 +129,9 @@ export class WorkerSlots {
   }
 
   #hasThread(request: SlotRequest): boolean {
-    const { threads, earlierHandlers } = this;
-    if (this.#steps + earlierHandlers < threads) return true;
-    // Programs use a limit of 1 in place of a lock.
-    return (
-      threads > 1 &&
-      this.#byKind.of(kindOf(request)) + earlierHandlers < RESERVED_THREAD_SHARE * threads
-    );
+    const kind = kindOf(request);
+    const ofItsKind = this.#byKind.of(kind) + (this.#earlierByKind[kind] ?? 0);
+    return hasFreeThread(this.threads, this.#steps + this.#earlier, ofItsKind);
   }
 
   #countThread(request: SlotRequest, change: number): void {

@@ -26,9 +26,13 @@ test.each([
   expect(taken).toBe(slots);
 });
 
-function slotsWith(maxThreads: number): (request: SlotRequest) => number {
+function slotsWith(
+  maxThreads: number,
+  earlier: Record<string, number> = {},
+): (request: SlotRequest) => number {
   const handlers = ["a/", "b/"].map((prefix) => create(StateHandlerSchema, { prefix, maxThreads }));
   const slots = new WorkerSlots(new ProcessStateHandlers(handlers));
+  slots.setEarlierHandlers(earlier);
   return (request) => {
     let taken = 0;
     for (; slots.hasFree(request); taken++) slots.take(request);
@@ -56,4 +60,9 @@ test.each([
 test("two names whose handlers hang leave a thread to a third, also across prefixes", () => {
   const steps = [alarm("a/", "charge"), alarm("b/", "mail"), alarm("a/", "remind")];
   expect(steps.map(slotsWith(8))).toEqual([6, 1, 1]);
+});
+
+test("the handlers of earlier attachments take their own kinds' reserves, and no others", () => {
+  const steps = [message("a/"), message("b/"), alarm("a/", "charge")];
+  expect(steps.map(slotsWith(8, { "alarm a/": 7, "call b/": 1 }))).toEqual([2, 1, 0]);
 });

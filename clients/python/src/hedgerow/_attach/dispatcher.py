@@ -1,6 +1,7 @@
 """Gives each delivery to its handler, one of a key at a time."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Mapping
 from functools import partial
 
@@ -8,7 +9,7 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .attachment import Attachment
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
-from .handler_call import Handler, HandlerCall
+from .handler_call import Handler, HandlerCall, kind_of_step
 from .result_sender import Refusal
 from .runners import HandlerRunner
 from .step_handlers import MISSING_STEP_HANDLER
@@ -73,9 +74,10 @@ class Dispatcher:
         if call := self._calls.get((attachment, number)):
             call.abort(HedgerowError("canceled", "the sender no longer waits"))
 
-    def count_earlier(self, attachment: Attachment) -> int:
-        """Number of the handlers that still run for other attachments, of which this one's node knows nothing."""
-        return sum(call.has_started and call.attachment is not attachment for call in self._calls.values())
+    def count_earlier(self, attachment: Attachment) -> dict[str, int]:
+        """Counts by kind the steps that still run for other attachments, of which this one's node knows nothing."""
+        earlier = (call for call in self._calls.values() if call.has_started and call.attachment is not attachment)
+        return dict(Counter(kind_of_step(step) for call in earlier if (step := call.delivery.step) is not None))
 
     def start_announced(self) -> None:
         """Called when the observers have learned of new grants."""

@@ -54,6 +54,12 @@ def current_callers(node: object) -> str | None:
     return call.delivery.callers if call is not None and call.node is node and not call.has_ended else None
 
 
+def kind_of_step(step: pb.StepInput) -> str:
+    """Each kind has a reserve of threads. Renewals report the kinds under these names."""
+    kind = "alarm" if step.is_alarm else "queued_call" if step.is_queued else "call"
+    return f"{kind} {step.prefix}"
+
+
 class HandlerCall:
     """`grant` is None for a delivery to all members. `on_lost` is called once when `lost` is set, until `finish`."""
 
@@ -100,8 +106,7 @@ class HandlerCall:
     def kind(self) -> HandlerKind:
         if (step := self.delivery.step) is None:
             return HandlerKind(self._handler.name, is_attempt=False, is_stream=self.delivery.stream is not None)
-        name = "on_alarm" if step.is_alarm else "queued calls" if step.is_queued else "on_message"
-        return HandlerKind(f"{name} of {step.prefix}", self._is_attempt)
+        return HandlerKind(kind_of_step(step), self._is_attempt)
 
     @property
     def max_wait(self) -> float:

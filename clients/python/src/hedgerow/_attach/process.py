@@ -254,7 +254,7 @@ class AttachedProcess:
     def task_failures(self) -> pb.TaskFailures:
         return self._tasks.report()
 
-    def earlier_handlers(self, attachment: Attachment) -> int:
+    def earlier_handlers(self, attachment: Attachment) -> dict[str, int]:
         return self._dispatcher.count_earlier(attachment)
 
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:

@@ -49,7 +49,8 @@ export function limitUnsentBytes(port: number, bytes: number): boolean {
  */
 export function refuseNewConnections(port: number): boolean {
   if (process.platform !== "linux") return false;
-  const calls = (libc ??= openLibc());
+  libc ??= openLibc();
+  const calls = libc;
   const [descriptor, ...others] = openDescriptors().filter(
     (each) => listeningPort(calls, each) === port,
   );

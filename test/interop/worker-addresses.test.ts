@@ -38,7 +38,9 @@ async function untilAllServe(services: readonly CounterService[], { url }: Node)
     const add = () =>
       client
         .sendToOwner(service.prefix + crypto.randomUUID(), '{"method":"add","args":[]}')
-        .catch((error: unknown) => void (lastError = error));
+        .catch((error: unknown) => {
+          lastError = error;
+        });
     await until(`${service.name} serves`, add, RECOVERY_MS).catch((cause: unknown) => {
       throw new Error(`${lastError}\n${service.stderr}`, { cause });
     });

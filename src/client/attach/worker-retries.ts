@@ -69,7 +69,10 @@ export class WorkerRetries {
     const wait = (): Timer => {
       const lateAt = clock.now() + ms + BUSY_MS;
       return clock.schedule(ms, () => {
-        if (clock.now() > lateAt) return void (timer = wait());
+        if (clock.now() > lateAt) {
+          timer = wait();
+          return;
+        }
         addresses.reconnect(url);
         addresses.leave(url);
         onSilence?.();

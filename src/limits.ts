@@ -81,3 +81,6 @@ function tooLargeError(what: string, bytes: number, maxBytes: number): HedgerowE
     `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`,
   );
 }
+
+/** The longest wait for a lock or permit that a node can report to the leader: 49 days. Longer waits count as this one. */
+export const MAX_WAITED_MS = 2 ** 32 - 1;

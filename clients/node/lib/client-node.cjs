@@ -643,6 +643,7 @@ function checkText(what, text, maxBytes) {
 function tooLargeError(what, bytes, maxBytes) {
   return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
+var MAX_WAITED_MS = 2 ** 32 - 1;
 
 // src/runtime/text.ts
 function unquoted(text) {
@@ -13950,8 +13951,10 @@ class WorkerRetries {
     const wait = () => {
       const lateAt = clock.now() + ms + BUSY_MS;
       return clock.schedule(ms, () => {
-        if (clock.now() > lateAt)
-          return void (timer = wait());
+        if (clock.now() > lateAt) {
+          timer = wait();
+          return;
+        }
         addresses.reconnect(url);
         addresses.leave(url);
         onSilence?.();

@@ -595,6 +595,7 @@ var MAX_QUEUED_MESSAGE_BYTES = 64 * 1024;
 var MAX_TOPIC_MESSAGE_BYTES = 256 * 1024;
 var MAX_PUBLISH_BYTES = 1024 * 1024;
 var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+var MAX_WAITED_MS = 2 ** 32 - 1;
 
 // src/runtime/join-bytes.ts
 function lengthOf(parts) {

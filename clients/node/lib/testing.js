@@ -211,6 +211,7 @@ function checkText(what, text, maxBytes) {
 function tooLargeError(what, bytes, maxBytes) {
   return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
 }
+var MAX_WAITED_MS = 2 ** 32 - 1;
 
 // src/runtime/text.ts
 function unquoted(text) {

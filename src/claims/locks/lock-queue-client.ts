@@ -9,6 +9,7 @@ import {
 } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader, type LeaderAccess, type LeaderReply } from "../../leader/call-leader.ts";
 import { Operation } from "../../runtime/operation.ts";
+import { MAX_WAITED_MS } from "../../limits.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { MAX_LOCKS, type RequestFields } from "./lock-queue-server.ts";
 
@@ -164,8 +165,10 @@ export class LockQueueClient {
     for (const { resolve } of batch) resolve?.();
   }
 
-  #waitedMs(since: number): bigint {
-    return BigInt(Math.round(Math.max(0, this.options.runtime.clock.now() - since)));
+  #waitedMs(since: number): number {
+    return Math.round(
+      Math.min(MAX_WAITED_MS, Math.max(0, this.options.runtime.clock.now() - since)),
+    );
   }
 
   async #reportReleases(batch: readonly ReleaseReport[]): Promise<void> {

@@ -63,7 +63,7 @@ export class LockQueueServer {
       const message = `${MAX_WAITERS} wait for locks already: try again later`;
       throw new HedgerowError("overloaded", message);
     }
-    const waiter = { contender, member, since: now - Number(waitedMs) };
+    const waiter = { contender, member, since: now - waitedMs };
     return { ahead: this.#queueOf(name).enter(waiter, callersBehind, now, waitId) };
   }
 
@@ -80,10 +80,7 @@ export class LockQueueServer {
       this.#checkLeads(name);
       if (waitedMs === undefined) this.#queues.get(name)?.endReservation(waitId);
       else if (this.#total.waiting < MAX_WAITERS)
-        this.#queueOf(name).reserve(
-          { contender: waitId, member, since: now - Number(waitedMs) },
-          now,
-        );
+        this.#queueOf(name).reserve({ contender: waitId, member, since: now - waitedMs }, now);
     }
     return {};
   }

@@ -11,7 +11,7 @@ import { CALL_BOUNDS, CallLimiter } from "../../concurrency/call-limiter.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { checkName } from "../../limits.ts";
+import { checkName, MAX_WAITED_MS } from "../../limits.ts";
 import { checkSemaphore } from "../../api/checks/locks.ts";
 import type { SemaphoreContext } from "./context.ts";
 import { HeldPermit, type PermitClaim, type PermitRequest } from "./held-permit.ts";
@@ -244,7 +244,7 @@ export class Semaphores {
       const incarnation = this.#options.incarnation();
       const request = () => {
         local.asked = true;
-        const waitedMs = BigInt(Math.floor(clock.now() - startedAt));
+        const waitedMs = Math.min(MAX_WAITED_MS, Math.floor(clock.now() - startedAt));
         const process = { holder, incarnation: BigInt(incarnation), detached };
         return { claim: wanted, limit, wait, waitedMs, waitId, ...process };
       };

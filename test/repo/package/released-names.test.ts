@@ -83,8 +83,8 @@ describe("the node", () => {
 /** Names in the `__all__` of a Python module, and its public functions and methods. */
 const pythonNamesOf = (text: string) => [
   ...(/^__all__ = \[.*?\]/ms.exec(text)?.[0].match(/"\w+"/g) ?? []),
-  // The package never exported `is_async`.
-  ...(text.match(/\bdef (?!is_async\b)[a-z]\w*/g) ?? []),
+  // The package never exported `is_async` or `connection_to`.
+  ...(text.match(/\bdef (?!(?:is_async|connection_to)\b)[a-z]\w*/g) ?? []),
 ];
 
 /** Exported types, functions and errors of a Go file, and the exported methods of its exported types. */

@@ -229,7 +229,7 @@ test.each([
     const acquire = (node: SimulatedNode, call: Call) =>
       node.core.locks.leases.acquire({ name, leaseMs: 1_000, ...call }, {});
     const reserve = () => {
-      const reservations = [create(LockReservationSchema, { name, waitId: "A", waitedMs: 9_000n })];
+      const reservations = [create(LockReservationSchema, { name, waitId: "A", waitedMs: 9_000 })];
       queues.serveReserve({ member: nodes[1].address, reservations });
     };
     const holder = story.value(nodes[0].core.locks.lock(name, { leaseMs: 1_000 }).acquire());
@@ -256,29 +256,32 @@ test.each([
   expect(overtaken).toEqual([]);
 });
 
-test.each(["lock", "permit"] as const)("waiters for a %s keep their order after months", (kind) => {
-  const DAY_MS = 86_400_000;
-  const call = (node: SimulatedNode, waitId: string, days: number, waitMs = LONG_MS) =>
-    KINDS[kind](node, { waitId, waitMs, waitedMs: days * DAY_MS }, false);
-  const release = story.value(call(nodes[0], "holder", 0, 0)) as Release;
-  for (const [index, days] of [40, 60, 100].entries()) {
-    void call(nodes[index] as SimulatedNode, `${days} days`, days).then((releaseOwn) => {
-      served.push(`${days} days`);
-      return releaseOwn?.();
-    });
-    story.pass(100);
-  }
-  story.value(release());
-  story.pass(500);
-  expect(served).toEqual(["100 days", "60 days", "40 days"]);
-});
+test.each(["lock", "permit"] as const)(
+  "waiters for a %s keep their order after weeks, and one of months comes first",
+  (kind) => {
+    const DAY_MS = 86_400_000;
+    const call = (node: SimulatedNode, waitId: string, days: number, waitMs = LONG_MS) =>
+      KINDS[kind](node, { waitId, waitMs, waitedMs: days * DAY_MS }, false);
+    const release = story.value(call(nodes[0], "holder", 0, 0)) as Release;
+    for (const [index, days] of [20, 40, 100].entries()) {
+      void call(nodes[index] as SimulatedNode, `${days} days`, days).then((releaseOwn) => {
+        served.push(`${days} days`);
+        return releaseOwn?.();
+      });
+      story.pass(100);
+    }
+    story.value(release());
+    story.pass(500);
+    expect(served).toEqual(["100 days", "40 days", "20 days"]);
+  },
+);
 
 test("a reservation that is sent twice ends with its call", () => {
   const { queues } = nodes[0].core.locks;
   const reservation = create(LockReservationSchema, {
     name: "jobs",
     waitId: "next",
-    waitedMs: 5_000n,
+    waitedMs: 5_000,
   });
   queues.serveReserve({ member: nodes[1].address, reservations: [reservation, reservation] });
   const call = { waitId: "next", waitMs: LONG_MS, waitedMs: 4_000 };

@@ -72,7 +72,7 @@ export class SemaphoreServer {
     checkSemaphore(semaphore, request.limit);
     const { limit, wait: waits, waitedMs, detached, waitId } = request;
     const permit = { ...claim, ...checkHolder(request), detached, cluster: this.options.cluster };
-    const waiter = { permit, limit, waits, since: arrivedAt - Number(waitedMs), waitId };
+    const waiter = { permit, limit, waits, since: arrivedAt - waitedMs, waitId };
     const { outcome, at } = await this.#inTerm((term) => term.allocator(semaphore).apply(waiter));
     return { outcome: OUTCOMES[outcome], leaseMs: this.#leaseMs(at - arrivedAt) };
   }

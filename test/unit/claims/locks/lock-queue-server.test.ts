@@ -51,7 +51,7 @@ function kit() {
       name,
       contender,
       member: "10.0.0.2:1",
-      waitedMs: BigInt(waitedMs),
+      waitedMs,
       callersBehind: 0,
     }).ahead;
   const leave = (contender: string, token = 0n, name = "jobs") =>

@@ -88,9 +88,9 @@ func callEndpoints[Response any](
 
 	retries := retrier{client: c, policy: p, deadline: deadline}
 	for ctx.Err() == nil {
-		endpoint := c.current.Load()
+		retries.endpoint = c.current.Load()
 		retries.margin = responseMargin(time.Until(retries.deadline))
-		response, err = duplicatedAttempt(ctx, endpoint, &retries, attempt)
+		response, err = duplicatedAttempt(ctx, &retries, attempt)
 		if err == nil {
 			return response, nil
 		}
@@ -104,7 +104,7 @@ func callEndpoints[Response any](
 		// A deadline that ends in the client's queue says nothing about the node.
 		endedInQueue := retries.last.Code == ErrOverloaded && hasEnded(ctx)
 		if retries.last.isTransient() && !endedInQueue {
-			c.failOver(endpoint, retries.last)
+			c.failOver(retries.endpoint, retries.last)
 		}
 		if !retries.awaitNextAttempt(ctx) {
 			return response, retries.finalError(ctx)

@@ -30,10 +30,11 @@ func mayDuplicate(request any) bool {
 // duplicatedAttempt is like attemptCall. With one address it sends the request again on a new connection, beside an attempt
 // that has no response. It ends like the attempt, or earlier with a duplicate's success or a node's decision. So a silent
 // connection costs a call part of its time, and a slow node still has all of it. A call with an id also gets a duplicate
-// with several addresses, at the next one.
+// with several addresses, at the next one. If one of its two requests is refused, the other alone decides the outcome.
 func duplicatedAttempt[Response any](
-	ctx context.Context, endpoint *endpoint, r *retrier, attempt func(context.Context, *endpoint) (Response, error),
+	ctx context.Context, r *retrier, attempt func(context.Context, *endpoint) (Response, error),
 ) (Response, error) {
+	endpoint := r.endpoint
 	timeout := r.attemptTime()
 	delay, hasDuplicate := r.duplicateDelay(timeout)
 	if !hasDuplicate {
@@ -50,13 +51,25 @@ func duplicatedAttempt[Response any](
 		race.sendDuplicates(attemptCtx, began.Add(delay), endpoint, r, attempt)
 	})
 	response, err := attempt(attemptCtx, endpoint)
-	race.finish(response, attemptError(ctx, attemptCtx, endpoint, r.policy, timeout, err), false)
+	err = attemptError(ctx, attemptCtx, endpoint, r.policy, timeout, err)
+	if !(r.policy.hasCallID && isRefusal(err) && race.leaveToDuplicate()) {
+		race.finish(response, err, false)
+	}
 	if !timer.Stop() {
 		race.duplicates.Wait()
 		r.client.duplicateLimit.record(race.hasDuplicateWon)
 	}
+	if r.policy.hasCallID && (race.isAttemptRefused || race.isDuplicateRefused) {
+		r.hadUnknownOutcome = false // as before the duplicate
+	}
+	if race.isAttemptRefused {
+		r.endpoint = race.duplicateEndpoint
+	}
 	return race.response, race.err
 }
+
+// isRefusal reports whether the error of a request says that it had no effect.
+func isRefusal(err error) bool { return err != nil && err != errNotSent && asError(err).hadNoEffect() }
 
 // attemptRace keeps the first outcome of an attempt and its duplicates.
 type attemptRace[Response any] struct {
@@ -66,6 +79,22 @@ type attemptRace[Response any] struct {
 	response        Response
 	err             error
 	hasDuplicateWon bool
+
+	// The rest matters only for a call with an id, which has one duplicate. mu guards it until that has ended.
+	mu                 sync.Mutex
+	duplicateEndpoint  *endpoint
+	isDuplicateOpen    bool
+	isDuplicateRefused bool
+	// Whether the attempt was refused while the duplicate was open.
+	isAttemptRefused bool
+}
+
+// leaveToDuplicate lets an open duplicate decide the outcome of a refused attempt. It returns false if none is open.
+func (r *attemptRace[Response]) leaveToDuplicate() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isAttemptRefused = r.isDuplicateOpen
+	return r.isAttemptRefused
 }
 
 // sendDuplicates sends the first duplicate at dueAt, and the others until ctx ends.
@@ -79,7 +108,7 @@ func (r *attemptRace[Response]) sendDuplicates(
 			retries.hadUnknownOutcome = retries.policy.writes || retries.policy.hasCallID
 			retries.client.leaveSilent(silent)
 			to := retries.client.current.Load()
-			r.start(func() (Response, error) { return attemptCall(ctx, to, retries.policy, time.Until(deadline), attempt) })
+			r.start(to, func() (Response, error) { return attemptCall(ctx, to, retries.policy, time.Until(deadline), attempt) })
 		}
 		delay, hasNext := retries.duplicateDelay(time.Until(deadline))
 		if !hasNext {
@@ -101,14 +130,21 @@ func awaitDuplicate(ctx context.Context, dueAt time.Time) bool {
 }
 
 // start sends a duplicate. After its transient failure the other requests go on.
-func (r *attemptRace[Response]) start(send func() (Response, error)) {
+func (r *attemptRace[Response]) start(to *endpoint, send func() (Response, error)) {
+	r.mu.Lock()
+	r.duplicateEndpoint, r.isDuplicateOpen = to, true
+	r.mu.Unlock()
 	r.duplicates.Add(1)
 	go func() {
 		defer r.duplicates.Done()
 		// A canceled duplicate is no decision, and the attempt reports the end of their context.
 		response, err := send()
-		if err == nil || (err != errNotSent && !asError(err).isTransient() && asError(err).Code != ErrCanceled) {
-			r.finish(response, err, true)
+		hasWon := err == nil || (err != errNotSent && !asError(err).isTransient() && asError(err).Code != ErrCanceled)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.isDuplicateOpen, r.isDuplicateRefused = false, isRefusal(err)
+		if hasWon || r.isAttemptRefused {
+			r.finish(response, err, hasWon)
 		}
 	}()
 }

@@ -30,6 +30,8 @@ type retrier struct {
 	deadline time.Time
 	// The responseMargin at the start of the current attempt. It is no time for another attempt.
 	margin time.Duration
+	// Address of the current attempt, or of the duplicate that has decided its outcome.
+	endpoint *endpoint
 	// Number of the current attempt, from 0.
 	attempt int
 	// Failure of the latest attempt. nil before the first failure.

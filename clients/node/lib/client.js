@@ -7586,12 +7586,30 @@ function duplicatedAttempt(clock, attempt, duplication) {
     let timer;
     let dueDuplicates = 0;
     let hasEnded = false;
+    let isDuplicateOpen = false;
+    let isAttemptRefused = false;
+    const { refusals } = duplication;
     const end = (settle, value, hasDuplicateWon) => {
       timer?.cancel();
       if (dueDuplicates > 0 && !hasEnded)
         duplication.limit.record(clock.now(), hasDuplicateWon);
       hasEnded = true;
       settle(value);
+    };
+    const onDuplicateFailed = (error) => {
+      isDuplicateOpen = false;
+      if (duplication.isDecision(error))
+        end(reject, error, true);
+      else if (isAttemptRefused)
+        end(reject, error, false);
+      else if (!hasEnded && refusals?.includes(error))
+        refusals.onOneLeft("attempt");
+    };
+    const onAttemptFailed = (error) => {
+      if (hasEnded || !isDuplicateOpen || !refusals?.includes(error))
+        return end(reject, error, false);
+      isAttemptRefused = true;
+      refusals.onOneLeft("duplicate");
     };
     const planDuplicate = (delayMs) => {
       if (delayMs === null)
@@ -7601,14 +7619,15 @@ function duplicatedAttempt(clock, attempt, duplication) {
         if (clock.now() > lateAt)
           return planDuplicate(BLOCKED_AFTER_MS);
         if (duplication.limit.admit(clock.now())) {
-          duplication.send().then((response) => end(resolve, response, true), (error) => duplication.isDecision(error) && end(reject, error, true));
+          isDuplicateOpen = true;
+          duplication.send().then((response) => end(resolve, response, true), onDuplicateFailed);
         }
         if (++dueDuplicates < MAX_DUPLICATES)
           planDuplicate(duplication.delayMs());
       });
     };
     planDuplicate(duplication.delayMs());
-    attempt.then((response) => end(resolve, response, false), (error) => end(reject, error, false));
+    attempt.then((response) => end(resolve, response, false), onAttemptFailed);
   });
 }
 
@@ -7774,6 +7793,12 @@ class Retrier {
         const mayDuplicate = () => attempt < retries && this.#mayDuplicate(rules, hadUnknownOutcome);
         if (!mayDuplicate())
           return await sent;
+        let duplicateUrl = url;
+        const onOneLeft = (left) => {
+          hadUnknownOutcome = false;
+          if (left === "duplicate")
+            url = duplicateUrl;
+        };
         return await duplicatedAttempt(clock, sent, {
           limit: this.addresses.duplicateLimit,
           delayMs: () => mayDuplicate() ? this.#duplicateDelayMs(operation, rules) : null,
@@ -7783,9 +7808,11 @@ class Retrier {
             hadUnknownOutcome ||= idempotency !== "read";
             this.addresses.reconnect(url);
             this.addresses.leave(url);
-            return await send(this.addresses.current, operation.remainingMs());
+            duplicateUrl = this.addresses.current;
+            return await send(duplicateUrl, operation.remainingMs());
           },
-          isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read"))
+          isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
+          refusals: rules.ifSlow === "duplicate once" ? { includes: hadNoEffect, onOneLeft } : undefined
         });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
@@ -7870,6 +7897,9 @@ function retryPauseMs(random, nodes, attempt, { retryDelayMs = 0 }) {
   if (round < 0)
     return retryDelayMs;
   return Math.max(retryDelayMs, backoffMs(random, round, PAUSE.first, PAUSE.longest));
+}
+function hadNoEffect(thrown) {
+  return thrown instanceof NotSent || mayRepeat(failureOf(thrown), "at most once");
 }
 function shareMs(remainingMs, { request, maxAttemptMs = Infinity }) {
   const waitMs = waitMsOf(request);

@@ -14,6 +14,15 @@ export interface Duplication<T> {
   send(): Promise<T>;
   /** Whether a duplicate's error is a node's decision. */
   isDecision(error: unknown): boolean;
+  /** Only for an attempt with a single duplicate. If one of the two is refused, the other alone decides the outcome. */
+  readonly refusals?: Refusals | undefined;
+}
+
+interface Refusals {
+  /** Whether the error says that its request had no effect. */
+  includes(error: unknown): boolean;
+  /** Called when one request is refused while the other is open. */
+  onOneLeft(left: "attempt" | "duplicate"): void;
 }
 
 /**
@@ -29,11 +38,26 @@ export function duplicatedAttempt<T>(
     let timer: Timer | undefined;
     let dueDuplicates = 0;
     let hasEnded = false;
+    let isDuplicateOpen = false;
+    let isAttemptRefused = false;
+    const { refusals } = duplication;
     const end = <V>(settle: (value: V) => void, value: V, hasDuplicateWon: boolean) => {
       timer?.cancel();
       if (dueDuplicates > 0 && !hasEnded) duplication.limit.record(clock.now(), hasDuplicateWon);
       hasEnded = true;
       settle(value);
+    };
+    const onDuplicateFailed = (error: unknown) => {
+      isDuplicateOpen = false;
+      if (duplication.isDecision(error)) end(reject, error, true);
+      else if (isAttemptRefused) end(reject, error, false);
+      else if (!hasEnded && refusals?.includes(error)) refusals.onOneLeft("attempt");
+    };
+    const onAttemptFailed = (error: unknown) => {
+      if (hasEnded || !isDuplicateOpen || !refusals?.includes(error))
+        return end(reject, error, false);
+      isAttemptRefused = true;
+      refusals.onOneLeft("duplicate");
     };
     const planDuplicate = (delayMs: number | null) => {
       if (delayMs === null) return;
@@ -41,18 +65,13 @@ export function duplicatedAttempt<T>(
       timer = clock.schedule(delayMs, () => {
         if (clock.now() > lateAt) return planDuplicate(BLOCKED_AFTER_MS);
         if (duplication.limit.admit(clock.now())) {
-          duplication.send().then(
-            (response) => end(resolve, response, true),
-            (error) => duplication.isDecision(error) && end(reject, error, true),
-          );
+          isDuplicateOpen = true;
+          duplication.send().then((response) => end(resolve, response, true), onDuplicateFailed);
         }
         if (++dueDuplicates < MAX_DUPLICATES) planDuplicate(duplication.delayMs());
       });
     };
     planDuplicate(duplication.delayMs());
-    attempt.then(
-      (response) => end(resolve, response, false),
-      (error) => end(reject, error, false),
-    );
+    attempt.then((response) => end(resolve, response, false), onAttemptFailed);
   });
 }

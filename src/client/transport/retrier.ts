@@ -95,6 +95,11 @@ export class Retrier {
         const mayDuplicate = () =>
           attempt < retries && this.#mayDuplicate(rules, hadUnknownOutcome);
         if (!mayDuplicate()) return await sent;
+        let duplicateUrl = url;
+        const onOneLeft = (left: "attempt" | "duplicate") => {
+          hadUnknownOutcome = false; // as before the duplicate
+          if (left === "duplicate") url = duplicateUrl;
+        };
         return await duplicatedAttempt(clock, sent, {
           limit: this.addresses.duplicateLimit,
           delayMs: () => (mayDuplicate() ? this.#duplicateDelayMs(operation, rules) : null),
@@ -104,9 +109,12 @@ export class Retrier {
             hadUnknownOutcome ||= idempotency !== "read";
             this.addresses.reconnect(url);
             this.addresses.leave(url);
-            return await send(this.addresses.current, operation.remainingMs());
+            duplicateUrl = this.addresses.current;
+            return await send(duplicateUrl, operation.remainingMs());
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
+          refusals:
+            rules.ifSlow === "duplicate once" ? { includes: hadNoEffect, onOneLeft } : undefined,
         });
       } catch (thrown) {
         const isSent = !(thrown instanceof NotSent);
@@ -224,6 +232,10 @@ export function retryPauseMs(
   const round = attempt - (nodes - 1);
   if (round < 0) return retryDelayMs;
   return Math.max(retryDelayMs, backoffMs(random, round, PAUSE.first, PAUSE.longest));
+}
+
+function hadNoEffect(thrown: unknown): boolean {
+  return thrown instanceof NotSent || mayRepeat(failureOf(thrown), "at most once");
 }
 
 /** The part of a call's remaining milliseconds after which its node counts as silent. */

@@ -26,6 +26,7 @@ from .log_time import LogTime
 from .retry_rules import (
     Idempotency,
     error_after_unknown_outcome,
+    had_no_effect,
     is_outcome_unknown,
     is_permanent_refusal,
     is_recorded_rejection,
@@ -305,7 +306,24 @@ class Calls:
             return self.attempt(call.method, call.request, timeout)
         call.connection = self.connection
         duplicated = self._duplicated.of(asyncio.get_running_loop())  # the attempt checks for a fork
+        if call.has_one_duplicate:
+            return duplicated.run(call, self._attempt_with_id(call, timeout, duplicated), call.deadline - timeout)
         return duplicated.run(call, self.attempt(call.method, call.request, timeout), call.deadline - timeout)
+
+    async def _attempt_with_id[Request, Response](
+        self, call: _Call[Request, Response], timeout: float, duplicated: DuplicatedAttempts[_Call[Any, Any]]
+    ) -> Response:
+        """If the attempt or its only duplicate is refused, the other alone decides the outcome."""
+        try:
+            return await self.attempt(call.method, call.request, timeout)
+        except HedgerowError as error:
+            if not (duplicates := duplicated.duplicates_of(call)):
+                raise
+            duplicate: asyncio.Task[Response] = duplicates[0]
+            call.had_unknown_outcome = not had_no_effect(duplicate.exception() if duplicate.done() else error)
+            if duplicate.done() or call.had_unknown_outcome:
+                raise
+        return await duplicate
 
     def _start_duplicate[Request, Response](self, call: _Call[Request, Response]) -> Coroutine[Any, Any, Response]:
         """Marks the call at once, since the time of its next duplicate depends on that."""

@@ -96,6 +96,10 @@ class DuplicatedAttempts[Call]:
                 self._end_race(self._races.pop(call), caller)
         return cast(Response, winner.result())
 
+    def duplicates_of(self, call: Call) -> tuple[asyncio.Task[Any], ...]:
+        """The duplicates of the call's current attempt."""
+        return self._races[call].duplicates if call in self._races else ()
+
     def _end_race(self, race: _Race, caller: asyncio.Task[Any]) -> None:
         race.end()
         if race.winner is not None:

@@ -16,6 +16,11 @@ def is_outcome_unknown(error: HedgerowError) -> bool:
     return error.code in _OUTCOME_UNKNOWN_CODES
 
 
+def had_no_effect(error: BaseException | None) -> bool:
+    """Whether the request was refused, and may succeed later or at another node."""
+    return isinstance(error, HedgerowError) and error.code in _NO_EFFECT_CODES
+
+
 def is_outside_scope(error: HedgerowError) -> bool:
     """Whether the token's scope lacks the call's name. An operator can add it at any time."""
     return error.code == "forbidden" and error.key is not None

@@ -3,6 +3,8 @@ import type { Share } from "./service-shares.ts";
 
 /** Milliseconds between two checks of all waiters. One timer costs less than a timer and two listeners for each of thousands. */
 const CHECK_EVERY_MS = 100;
+/** The pause grows by this for each waiter, up to `maxMs`, since checks of thousands would take a tenth of the CPU time. */
+const CHECK_PAUSE = { perWaiterMs: 0.25, maxMs: 500 } as const;
 
 /** Work that waits until its share may take an amount. */
 export interface ShareWaiter {
@@ -75,8 +77,9 @@ export class ShareQueue {
       }
     }
     this.admitWaiters();
-    this.#nextCheck =
-      this.#size === 0 ? null : this.clock.schedule(CHECK_EVERY_MS, () => this.#check());
+    const { perWaiterMs, maxMs } = CHECK_PAUSE;
+    const pauseMs = Math.min(maxMs, Math.max(CHECK_EVERY_MS, perWaiterMs * this.#size));
+    this.#nextCheck = this.#size === 0 ? null : this.clock.schedule(pauseMs, () => this.#check());
   }
 
   #remove(share: Share, { resumed, others }: Waiters, waiter: ShareWaiter): void {

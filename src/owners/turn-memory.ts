@@ -12,8 +12,8 @@ import { shortOfMemoryError } from "./turn-errors.ts";
 const STEP_BYTES = 8 * 1024;
 /** A state is held as it was read, as the handler has returned it, and encoded for the handler or the commit. */
 const ROW_COPIES = 3;
-/** A result is held as it came, and encoded for the sender. */
-const RESULT_COPIES = 2;
+/** A result is held as it came, as the handler's runner has copied it, and twice while it is encoded for the sender. */
+const RESULT_COPIES = 4;
 /** A result that exceeds its reservation by at most these bytes is always taken. */
 const SMALL_EXCESS_BYTES = 8 * 1024;
 /** Share of its remaining time for which a message waits. A handler that began later would mostly run into the timeout. */

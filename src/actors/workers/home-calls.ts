@@ -215,7 +215,7 @@ export class HomeCalls {
     try {
       const options = { timeoutMs: MAX_TIMEOUT_MS, signal: call.signal };
       const result = await peers.unary(home, runStep, request, options);
-      this.full.onStepEnded(share);
+      if (result.end !== RunStepEnd.BUSY) this.full.onStepEnded(share);
       return result;
     } catch (error) {
       if (HedgerowError.is(error, "overloaded")) this.full.onRefused(share);

@@ -1,5 +1,6 @@
 import type { Owners } from "../../owners/owners.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
+import { MAX_ATTEMPTS } from "./worker-slots.ts";
 
 /** Maximum attempts of one prefix at an owner, which keeps each in memory. Twelve workers take so many by default. */
 export const MAX_PREFIX_ATTEMPTS = 12 * MAX_CONCURRENT_ALARMS;
@@ -28,6 +29,15 @@ export class OwnerLimits {
   partOf(limit: number): number | undefined {
     if (limit === 0) return undefined;
     if (limit === Infinity) return MAX_PREFIX_ATTEMPTS;
-    return Math.min(limit, Math.ceil(this.#share * limit) + EXTRA_ATTEMPTS, MAX_PREFIX_ATTEMPTS);
+    return Math.min(this.#partOf(limit), MAX_PREFIX_ATTEMPTS);
+  }
+
+  /** This node's part of the attempts that so many workers run for all their prefixes; undefined if there is no worker. */
+  partOfService(workers: number): number | undefined {
+    return workers === 0 ? undefined : this.#partOf(workers * MAX_ATTEMPTS);
+  }
+
+  #partOf(limit: number): number {
+    return Math.min(limit, Math.ceil(this.#share * limit) + EXTRA_ATTEMPTS);
   }
 }

@@ -25,7 +25,7 @@ import { HomeCalls } from "./home-calls.ts";
 import { encodeResponses, HomeForwarder, homeLostError, WORKER_STREAM } from "./home-forwarder.ts";
 import { MissingWorkers } from "./missing-workers.ts";
 import { OwnerLimits } from "./owner-limits.ts";
-import { servicesOf } from "./prefix-services.ts";
+import { PrefixServices } from "./prefix-services.ts";
 import { sidecarWorkError } from "./sidecar-work.ts";
 import { SlowStart } from "./slow-start.ts";
 import { StepLeaseServer } from "./step-leases.ts";
@@ -72,7 +72,7 @@ export class WorkerServer extends AttachServer {
   readonly #awaited = new WeakSet<Attachment>();
   readonly #clock: Clock;
   /** The service of each prefix that has workers; null after a change of the lists. */
-  #services: ReadonlyMap<string, string> | null = null;
+  readonly #services: PrefixServices;
 
   /** Throws `not_supported` if keys have no owners. */
   constructor(node: WorkerNode, runtime: Runtime, mode?: AttachMode) {
@@ -114,11 +114,17 @@ export class WorkerServer extends AttachServer {
     this.homes = new HomeCalls({ ...shared, directory, home, keyShards: owners.keyShards });
     const limits = new OwnerLimits(owners, sharding?.shards ?? 1);
     const slowStart = new SlowStart(runtime.clock, directory);
-    this.steps = new WorkerSteps({ ...shared, directory, homes: this.homes, limits, slowStart });
-    const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
-    directory.observe(() => {
-      this.#services = null;
+    const services = new PrefixServices(directory);
+    this.#services = services;
+    this.steps = new WorkerSteps({
+      ...shared,
+      directory,
+      services,
+      homes: this.homes,
+      limits,
+      slowStart,
     });
+    const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
     memory.serviceOf = (prefix) => this.serviceOf(prefix);
     memory.maxMessages = maxCalls;
     owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
@@ -144,10 +150,8 @@ export class WorkerServer extends AttachServer {
     ];
   }
 
-  /** Names the service of a state prefix. The prefixes without workers count as one service. */
   serviceOf(prefix: string): string {
-    this.#services ??= servicesOf(this.directory.groups);
-    return this.#services.get(prefix) ?? "";
+    return this.#services.serviceOf(prefix);
   }
 
   memberJoined(address: string): void {

@@ -8,7 +8,7 @@ import type { StepKind } from "../steps/step-names.ts";
 import type { StepCall } from "./step-call.ts";
 
 /** Maximum attempts of all prefixes in one worker. Messages keep the rest of its handlers. */
-const MAX_ATTEMPTS = (7 / 8) * SERVICE_BOUNDS.running;
+export const MAX_ATTEMPTS = (7 / 8) * SERVICE_BOUNDS.running;
 
 /** What decides whether a step gets a slot. */
 export interface SlotRequest {

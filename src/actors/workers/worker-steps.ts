@@ -16,6 +16,7 @@ import { describeFullWorkers, WaitingKeys } from "./full-workers.ts";
 import type { HomeCalls } from "./home-calls.ts";
 import { noWorkerError, unsentError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, MAX_PREFIX_ATTEMPTS, type OwnerLimits } from "./owner-limits.ts";
+import type { PrefixServices } from "./prefix-services.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
 import type { SlowStart } from "./slow-start.ts";
 import { NO_FENCE, type StepCall } from "./step-call.ts";
@@ -35,6 +36,7 @@ interface WorkerStepsOptions {
   readonly runtime: Runtime;
   readonly self: string;
   readonly directory: WorkerDirectory;
+  readonly services: PrefixServices;
   readonly homes: HomeCalls;
   readonly stepLeases: Pick<StepLeaseServer, "newRun">;
   readonly limits: OwnerLimits;
@@ -94,6 +96,11 @@ export class WorkerSteps implements StepRunner {
     const { limits, directory, slowStart } = this.options;
     const part = limits.partOf(directory.workersOf(prefix).maxAttempts) ?? Infinity;
     return Math.min(part, slowStart.limitOf(prefix));
+  }
+
+  maxServiceAttempts(prefix: string): number | undefined {
+    const { limits, services } = this.options;
+    return limits.partOfService(services.workerCountOf(prefix));
   }
 
   maxThreads(prefix: string): number | undefined {

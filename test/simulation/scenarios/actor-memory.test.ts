@@ -2,6 +2,8 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
+import { HomeCalls } from "../../../src/actors/workers/home-calls.ts";
+import { MAX_ATTEMPTS } from "../../../src/actors/workers/worker-slots.ts";
 import { Share } from "../../../src/concurrency/service-shares.ts";
 import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
@@ -238,4 +240,21 @@ test("a home holds only the steps that fit, however many owners send them, and a
   const maxSteps = (0.25 * BUDGET_BYTES) / (2 * STATE_BYTES);
   expect(keys.length).toBeGreaterThan(2 * maxSteps);
   expect(story.most.running).toBeWithin(maxSteps / 2, maxSteps);
+});
+
+test("a backlog of alarms in many prefixes sends a full worker's home each step about once", () => {
+  const story = new GreedyStory("workers", 3);
+  story.limitMemory(4096 * MIB);
+  story.handle = () => story.sleep(3_000).then(() => "");
+  const keys = Array.from({ length: 1_000 }, (_, i) => `${GREEDY[i % GREEDY.length]}${i}`);
+  story.putAll(keys, "{}");
+  using offers = spyOn(HomeCalls.prototype, "run");
+  story.putAll(
+    keys.map((key) => ALARM_ROWS + key),
+    JSON.stringify({ at: 1 }),
+  );
+  const since = story.now;
+  story.until("all alarms have fired", 60_000, () => story.ended === keys.length);
+  expect(offers.mock.calls.length).toBeLessThan(2.5 * keys.length);
+  expect(story.now - since).toBeLessThan(1.3 * 3_000 * Math.ceil(keys.length / MAX_ATTEMPTS));
 });

@@ -38,6 +38,8 @@ const MAX_WAIT_MS = 5_000;
 const MAX_BYTES = 48 * 1024 * 1024;
 /** Maximum keys of a prefix that are being read or wait for a slot. Each holds its state, which no slot counts yet. */
 const MAX_WITHOUT_SLOT = MAX_CONCURRENT_ALARMS;
+/** The same while the prefix's service is backed up. Further keys would be read, wait in vain, and be read again. */
+const MAX_WITHOUT_SLOT_BACKED_UP = 2;
 
 /** No state prefix begins with this text, since keys that begin with `__` are reserved. */
 const QUEUED = "__queued/";
@@ -117,12 +119,12 @@ export class AlarmSlots {
     return this.#reachedLimit(prefix, isRetry, name) === null;
   }
 
-  /** "node": the limits of all prefixes together. */
+  /** "node": the limits of all prefixes together. "service": that of the prefixes that share workers. */
   #reachedLimit(
     prefix: string,
     isRetry: boolean,
     name?: string,
-  ): "node" | "prefix" | "name" | null {
+  ): "node" | "service" | "prefix" | "name" | null {
     const held = this.#slots.of(prefix);
     const free = this.#sharedLimit(held === 0) - this.#held;
     if (held >= HELD_PER_FREE * free) return "node";
@@ -135,11 +137,28 @@ export class AlarmSlots {
     // `capacity` is the maximum of slots that the prefix could hold beside the other prefixes.
     const capacity = Math.min(this.#limitOf(prefix), partOf(held + free));
     if (isReached(prefix, capacity)) return "prefix";
+    if (held > 0 && this.#isServiceFull(prefix)) return "service";
     if (name === undefined) return null;
     const own = nameIn(prefix, name);
     const threads = this.runner.maxThreads?.(prefixOf(prefix)) ?? Infinity;
     const available = Math.min(capacity, threads) - held + this.#slots.of(own);
     return isReached(own, nameShareOf(available)) ? "name" : null;
+  }
+
+  #isServiceFull(share: string): boolean {
+    const prefix = prefixOf(share);
+    const limit = this.runner.maxServiceAttempts?.(prefix) ?? Infinity;
+    return this.#slotsByService.of(this.serviceOf(prefix)) >= limit;
+  }
+
+  /** Whether the service is full, and one of its attempts has waited long. Fast handlers never make it so. */
+  #isServiceBackedUp(share: string): boolean {
+    if (!this.#isServiceFull(share)) return false;
+    const service = this.serviceOf(prefixOf(share));
+    const oldest = this.#waiters
+      .values()
+      .find(({ prefix }) => this.serviceOf(prefixOf(prefix)) === service);
+    return oldest !== undefined && this.clock.now() - oldest.since >= BLOCKED_MS;
   }
 
   /** Maximum slots of a prefix's alarms, or of its queued calls, while nothing else holds one. */
@@ -150,7 +169,8 @@ export class AlarmSlots {
 
   /** Maximum keys in progress for a prefix's alarms, or for its queued calls. It grows with the slots that they hold. */
   windowOf(share: string): number {
-    return this.#slots.of(share) + MAX_WITHOUT_SLOT;
+    const waiting = this.#isServiceBackedUp(share) ? MAX_WITHOUT_SLOT_BACKED_UP : MAX_WITHOUT_SLOT;
+    return this.#slots.of(share) + waiting;
   }
 
   /** A limit that the user has set covers the prefix's alarms and queued calls together, so each gets what the other leaves. */
@@ -219,6 +239,11 @@ export class AlarmSlots {
     const reached = this.#reachedLimit(share, isRetry, name);
     if (reached === null || reached === "node") return null;
     const prefix = prefixOf(share);
+    if (reached === "service") {
+      const all = this.#slotsByService.of(this.serviceOf(prefix));
+      const text = `one owner runs ${all} alarms and queued calls of their prefixes, which is its part`;
+      return this.runner.explainLimit?.(prefix, text) ?? null;
+    }
     const limit = this.runner.maxConcurrentAlarms?.(prefix);
     const all = this.#slots.of(prefix) + this.#slots.of(queuedShareOf(prefix));
     const text =

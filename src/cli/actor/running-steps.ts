@@ -15,7 +15,7 @@ import type { HedgerowClient } from "../client.ts";
 import { keyText, table } from "../output.ts";
 
 /** Longer than the node waits for its peers. */
-const CALL = { timeoutMs: 4_000 };
+const TIMEOUT_MS = 4_000;
 /** Milliseconds after which a list of all steps shows one. Younger ones have ended before anyone reads it. */
 const NOTABLE_MS = 1_000;
 
@@ -27,20 +27,24 @@ const STAGE_TEXTS: Readonly<Record<string, string>> = {
   database: "waits for the database",
 };
 
-/**
- * A failure becomes a problem of the view, so it does not hide the command's other output. A node responds from its
- * memory, so after a timeout `onSilent` is called, while the command's other calls may wait on.
- */
+interface ReadOptions {
+  /** The command's timeout in milliseconds, which the call must not outlast. Default: none. */
+  readonly maxMs?: number;
+  /** Called if the node, which responds from its memory, has not done so in 4 s. The command's other calls may wait on. */
+  readonly onSilent?: () => void;
+}
+
+/** A failure becomes a problem of the view, so it does not hide the command's other output. */
 export async function readRunningSteps(
   client: Pick<HedgerowClient, "listRunningSteps">,
   request: MessageInitShape<typeof ListRunningStepsRequestSchema> = {},
-  onSilent: () => void = () => {},
+  { maxMs = Infinity, onSilent }: ReadOptions = {},
 ): Promise<ListRunningStepsResponse> {
   try {
-    return await client.listRunningSteps(request, CALL);
+    return await client.listRunningSteps(request, { timeoutMs: Math.min(TIMEOUT_MS, maxMs) });
   } catch (error) {
     if (!HedgerowError.is(error) || error.code === "canceled") throw error;
-    if (error.code === "timeout") onSilent();
+    if (error.code === "timeout" && maxMs >= TIMEOUT_MS) onSilent?.();
     // A node of 0.11.0 lacks the method, and refuses it to a scope.
     const isOlder = isUnknownMethod(error) || error.code === "forbidden";
     const problem = { problem: "cannot list the running steps", fix: error.message };

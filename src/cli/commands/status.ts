@@ -32,12 +32,11 @@ import {
 export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
+    const onSilent = () => context.stderr.write(silentServerWarning(config.server));
     const [status, view] = await withClient(context, config, (client) =>
       Promise.all([
         client.status({ askReadiness: true, askProcesses: true }),
-        readRunningSteps(client, {}, () =>
-          context.stderr.write(silentServerWarning(config.server)),
-        ),
+        readRunningSteps(client, {}, { maxMs: config.timeout, onSilent }),
       ]),
     );
     const {

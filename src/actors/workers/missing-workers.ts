@@ -99,6 +99,17 @@ export function noWorkerError(
   return unsentError(`${problem}: start its service, or see its log`, restMs);
 }
 
+/** The error of an attempt that the homes have refused or skipped, although no worker was full. */
+export function skippedAttemptError(prefix: string): HedgerowError {
+  const problem = `the workers of ${JSON.stringify(prefix)} are attached, but get no steps`;
+  const cause =
+    "since they are stopping or stuck, or their nodes have a slow database, slow links or too little memory";
+  return new HedgerowError(
+    "unavailable",
+    `${problem}, ${cause}: see \`hedgerow doctor\`, and their logs`,
+  );
+}
+
 function backlogError(prefix: string, restMs: number): HedgerowError {
   const problem = `the workers of ${JSON.stringify(prefix)} have just started, and get the waiting calls gradually`;
   return unsentError(`${problem}: try again`, restMs);

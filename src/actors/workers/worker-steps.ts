@@ -14,7 +14,7 @@ import type { Runtime } from "../../runtime/runtime.ts";
 import { type HomeShare, MAX_HOME_WAIT_MS } from "./full-homes.ts";
 import { describeFullWorkers, WaitingKeys } from "./full-workers.ts";
 import type { HomeCalls } from "./home-calls.ts";
-import { noWorkerError, unsentError } from "./missing-workers.ts";
+import { noWorkerError, skippedAttemptError, unsentError } from "./missing-workers.ts";
 import { MAX_OWNER_STEPS, MAX_PREFIX_ATTEMPTS, type OwnerLimits } from "./owner-limits.ts";
 import type { PrefixServices } from "./prefix-services.ts";
 import { type ChosenWorker, chooseWorker } from "./prefix-workers.ts";
@@ -259,9 +259,10 @@ export class WorkerSteps implements StepRunner {
     const maxMs = attempt === undefined ? MAX_WAIT_SHARE * context.timeoutMs : ATTEMPT_WAIT_MS;
     if (waitedMs < maxMs) return Math.ceil(maxMs - waitedMs);
     const restMs = context.timeoutMs - waitedMs + REPLY_MARGIN.maxMs; // all that the sender has left
-    const isFull = attempt !== undefined || step.reachedLimit !== null;
-    if (!isFull || directory.workersOf(prefix).count === 0)
-      throw noWorkerError(prefix, restMs, directory.unreachedHomes);
+    const hasWorkers = directory.workersOf(prefix).count > 0;
+    const isFull = hasWorkers && step.reachedLimit !== null;
+    if (!isFull && hasWorkers && attempt !== undefined) throw skippedAttemptError(prefix);
+    if (!isFull) throw noWorkerError(prefix, restMs, directory.unreachedHomes);
     const problem = this.#recordFullWorkers(step);
     if (attempt === undefined) throw unsentError(`not started, ${problem}`, restMs);
     throw new HedgerowError("overloaded", problem);

@@ -1,5 +1,7 @@
 // The alarms of several owners in the same workers.
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { LATE_ALARM_MS } from "../../../src/actors/alarms/stored-alarm.ts";
+import { Worker } from "../../../src/actors/workers/worker.ts";
 import type { KeyStep } from "../../../src/api/key-states.ts";
 import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
@@ -111,6 +113,23 @@ test("a wait at the home costs an alarm neither an attempt nor a part of its tim
   expect(story.alarms.map(({ attempt }) => attempt)).toEqual(Array(12).fill(1));
   // No slot stays free while an alarm waits.
   expect(tookMs).toBeLessThan((12 / LIMIT) * 0.8 * TIMEOUT_MS + 500);
+});
+
+test("if an idle worker's home skips an alarm, the warning names that cause, and no attempt counts", () => {
+  const story = new AlarmStory();
+  story.add();
+  const keys = story.setAlarms(1, 500);
+  {
+    using _ = spyOn(Worker.prototype, "isGrantWithinLease").mockReturnValue(false);
+    story.pass(3 * LATE_ALARM_MS);
+  }
+  const late = JSON.stringify(
+    story.warnings.filter(({ text }) => text.startsWith("alarms are late")),
+  );
+  expect(late).toContain("are attached, but get no steps");
+  expect(late).not.toContain("are full");
+  story.until("the alarms fire", 10_000, () => story.alarms.length === keys.length);
+  expect(story.alarms.map(({ attempt }) => attempt)).toEqual([1, 1, 1]);
 });
 
 test("more workers run more alarms, at one home and at several", () => {

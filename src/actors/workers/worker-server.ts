@@ -123,6 +123,7 @@ export class WorkerServer extends AttachServer {
       homes: this.homes,
       limits,
       slowStart,
+      owners,
     });
     const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
     memory.serviceOf = (prefix) => this.serviceOf(prefix);

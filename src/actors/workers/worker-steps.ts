@@ -9,6 +9,8 @@ import { REPLY_MARGIN } from "../../messaging/handler-runner.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import { currentTraceHeaders } from "../../observe/trace-context.ts";
 import { currentCallersField, currentDepth } from "../../owners/callers.ts";
+import type { Owners } from "../../owners/owners.ts";
+import { keyMovedError } from "../../owners/step-errors.ts";
 import { newerStateError, versionOfState } from "../../portable/actors/state-version.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { type HomeShare, MAX_HOME_WAIT_MS } from "./full-homes.ts";
@@ -41,6 +43,7 @@ interface WorkerStepsOptions {
   readonly stepLeases: Pick<StepLeaseServer, "newRun">;
   readonly limits: OwnerLimits;
   readonly slowStart: SlowStart;
+  readonly owners: Pick<Owners, "hasEndpoint">;
 }
 
 type StepContext = OwnedKey & MessageContext;
@@ -232,8 +235,10 @@ export class WorkerSteps implements StepRunner {
 
   /** Waits until a list changes. Throws `no_handler` if the state is newer than all workers. */
   async #awaitWorkers(step: PendingStep): Promise<null> {
-    const { directory } = this.options;
+    const { directory, owners } = this.options;
     const { request, context } = step;
+    // The hand-over of the key would wait for this step.
+    if (request.attempt === undefined && !owners.hasEndpoint) throw keyMovedError(context.key);
     const { version } = directory.workersOf(request.prefix);
     const stored = versionOfState(request.state);
     if (version !== null && version < stored) throw newerStateError(context.key, stored, version);

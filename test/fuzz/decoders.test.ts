@@ -125,6 +125,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "sidecar/step-json.ts": "steps.test.ts",
   "actors/steps/call-records.ts":
     "finds the first line of a reply, and leaves any other reply whole",
+  "actors/admin/edit-alarm-once.ts": "peer-routes.test.ts",
   "actors/steps/canonical-json.ts": "canonical-json.test.ts",
   "actors/inbox/admin/listed-call.ts": "cursors.test.ts",
   "store/postgres/inbox/inbox-ddl.ts":

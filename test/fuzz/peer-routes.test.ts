@@ -49,6 +49,7 @@ test("a message with a longer list than any node sends is rejected", () => {
     ReleaseShards: { shards: many({ shard: 1, token: 1 }) },
     RenewPermits: { claims: many({ semaphore: "s", owner: "o", grant: "grant" }) },
     ReservePositions: { member: address, reservations: many({ name: "name", waitId: "id" }) },
+    ReportSteps: { prefixes: many("games/"), keys: many("games/1") },
     FindLockQueues: { names: many("name") },
     RingAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
     RingNamedAlarms: { prefix: "games/", notices: many({ key: "games/1" }) },
@@ -119,7 +120,7 @@ test("any message to any route gets a response or an error, and the cluster cont
   const canSucceed = names.filter((name) => !["RunQueuedCall", "TakeQueuedKeys"].includes(name));
   // Each new route moves the random picks, which may then miss a route's rare outcome.
   for (const name of canSucceed)
-    for (let seed = 1; seed <= 10 && !(succeeded.has(name) && failed.has(name)); seed++)
+    for (let seed = 1; seed <= 30 && !(succeeded.has(name) && failed.has(name)); seed++)
       round(new Prng(seed), name);
   expect([...succeeded].sort()).toEqual(canSucceed);
   expect([...failed].sort()).toEqual(names);

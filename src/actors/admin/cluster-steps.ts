@@ -24,6 +24,8 @@ const { reportSteps } = OwnedActorService.method;
 
 /** Milliseconds after which a node that has not reported is silent. */
 const ASK_TIMEOUT_MS = 1_000;
+/** Maximum keys and prefixes in a request of another node. A scope has one for each of its rights. */
+const MAX_SELECTED = 10_000;
 /** Maximum former members that are asked whether they are only silent. */
 const MAX_LOST = 16;
 const LIMIT = { default: 20, max: 1_000 } as const;
@@ -64,7 +66,13 @@ interface FoundSteps {
 export class ClusterSteps {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
-    serve(reportSteps, async (request) => this.options.own.report(request)),
+    serve(reportSteps, async (request) => {
+      if (request.prefixes.length + request.keys.length <= MAX_SELECTED)
+        return this.options.own.report(request);
+      throw usageError(
+        `reportSteps: over ${MAX_SELECTED} keys and prefixes: ask for a longer prefix`,
+      );
+    }),
   ];
 
   constructor(private readonly options: ClusterStepsOptions) {}

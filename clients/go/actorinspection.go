@@ -116,14 +116,14 @@ func (c *Client) InspectActor(ctx context.Context, key string) (ActorInfo, error
 }
 
 // RetryAlarm ends the pause of an alarm that awaits a retry, and gives a failed alarm new attempts. It returns false if the
-// alarm has not failed, and so keeps its time. The name is empty for the alarm without a name:
+// alarm has not failed, and so keeps its time. The name is an [Alarm] or a string, and "" for the alarm without a name:
 //
 //	isRetried, err := cluster.RetryAlarm(ctx, info.Key, info.Alarms[0].Name)
 //
 // It waits for the actor's running handler, so that handler must not call it. A scope needs "rw" for the key. It fails with
 // [ErrNotFound] without such an alarm.
-func (c *Client) RetryAlarm(ctx context.Context, key, name string) (bool, error) {
-	request := &pb.ChangeAlarmRequest{Key: key, Name: name, Change: &pb.ChangeAlarmRequest_Retry{Retry: true}}
+func (c *Client) RetryAlarm[Name ~string](ctx context.Context, key string, name Name) (bool, error) {
+	request := &pb.ChangeAlarmRequest{Key: key, Name: string(name), Change: &pb.ChangeAlarmRequest_Retry{Retry: true}}
 	p := policy{what: "RetryAlarm", writes: true, atMostOnce: true}
 	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.ChangeAlarmResponse, error) {
 		return e.actors.ChangeAlarm(ctx, request)

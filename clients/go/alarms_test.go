@@ -276,3 +276,13 @@ func TestNodeFiresOneNameAndNoEarlierAlarm(t *testing.T) {
 	expect(t, []any{node.RingNamedAlarm(actor.Key(), string(charge)), must(actor.State(t.Context())).Notes}, "[<nil> [charge/1]]")
 	expectError(t, node.RingNamedAlarm(actor.Key(), string(charge)), hedgerow.ErrNotFound, `has no alarm "charge"`)
 }
+
+func TestRetryAlarmTakesADeclaredAlarm(t *testing.T) {
+	t.Setenv("HEDGEROW_BINARY", cmp.Or(os.Getenv("TEST_BINARY"), must(filepath.Abs("../../dist/hedgerow"))))
+	node := hedgerowtest.Start(t, hedgerowtest.Flags("--lease", "60s"))
+	client := attach(t, node.Address, hedgerow.AttachConfig{Actors: hedgerow.Actors{agendaHandlers()}})
+	actor := agendas.At(client, "1")
+	must(follow.Call(t.Context(), actor, "decade:charge"))
+	expect(t, must(client.RetryAlarm(t.Context(), actor.Key(), charge)), "false")
+	expectError(t, errOf(client.RetryAlarm(t.Context(), actor.Key(), renew)), hedgerow.ErrNotFound, "renew")
+}

@@ -51,6 +51,17 @@ def test_each_name_has_its_time_and_handler_and_a_failing_alarm_delays_no_other(
         assert (subscription.call(Subscription.times), subscription.find_state()) == ([None] * 3, None)
 
 
+def test_retry_alarm_takes_a_function_or_a_name(server: Node) -> None:
+    with attach(server.url, actors=[Subscription]) as node:
+        subscription = node.actor(Subscription, "retried")
+        subscription.call(Subscription.start, HOUR, HOUR, HOUR)
+        for alarm in (Subscription.charge, "charge", None, ""):
+            assert node.retry_alarm(subscription.key, alarm) is False
+        subscription.call(Subscription.mute)
+        with raises("not_found"):
+            node.retry_alarm(subscription.key, Subscription.remind)
+
+
 def test_async_alarms_set_each_other_without_on_alarm(server: Node) -> None:
     async def main() -> AsyncTrial:
         async with hedgerow.attach_async(server.url, actors=[AsyncTrial], token=FULL_TOKEN, timeout=LONG) as node:

@@ -3,7 +3,7 @@
 import asyncio
 import builtins
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
-from typing import Self
+from typing import Any, Self
 from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
@@ -44,6 +44,7 @@ from ._runtime.single_use import async_single_use
 from ._schedules import Schedules, build_run_request
 from ._spill.async_store import AsyncSpillStore
 from ._spill.remote_store import find_store, open_store
+from ._states.named_alarms import Alarm
 from ._tasks import Background, BackgroundGroup
 from ._topics import topic_size_of
 from ._transport.broadcast import reply_reader
@@ -624,14 +625,16 @@ class AsyncCluster:
         """
         return await inspect_actor(self._calls, key, timeout)
 
-    async def retry_alarm(self, key: str, name: str = "", *, timeout: Seconds | None = None) -> bool:
+    async def retry_alarm(
+        self, key: str, alarm: Alarm[Any, object] | str | None = None, *, timeout: Seconds | None = None
+    ) -> bool:
         """Retries an alarm at once, with the rules and errors of `Cluster.retry_alarm`.
 
         Example:
             for alarm in (await cluster.inspect_actor("auctions/7")).alarms:
                 await cluster.retry_alarm("auctions/7", alarm.name)
         """
-        return await retry_alarm(self._calls, key, name, timeout)
+        return await retry_alarm(self._calls, key, alarm, timeout)
 
     async def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
         """Retries a queued call at once, with the rules and errors of `Cluster.retry_queued_call`.

@@ -33,6 +33,7 @@ from ._runtime.single_use import single_use
 from ._runtime.threads import Latch, keep_hub_running, work_starter
 from ._spill.remote_store import find_store, open_store
 from ._spill.store import SpillStore
+from ._states.named_alarms import Alarm
 from ._tasks import Background
 from ._transport.connection import File, Method
 from ._transport.pages import history_request, pages
@@ -689,18 +690,20 @@ class Cluster:
         """
         return self._loop.run(self._async.inspect_actor(key, timeout=timeout))
 
-    def retry_alarm(self, key: str, name: str = "", *, timeout: Seconds | None = None) -> bool:
+    def retry_alarm(
+        self, key: str, alarm: Alarm[Any, object] | str | None = None, *, timeout: Seconds | None = None
+    ) -> bool:
         """Ends the pause of an alarm that awaits a retry, and gives a failed alarm new attempts.
 
-        Returns False if the alarm has not failed, and so keeps its time. `name` is empty for `on_alarm`. The call waits
-        for the actor's running handler, so that handler must not make it. A scope needs `rw` for the key. Raises
-        `not_found` without such an alarm.
+        Returns False if the alarm has not failed, and so keeps its time. `alarm` is a function with `@hedgerow.alarm`
+        or its name; None or an empty name means `on_alarm`. The call waits for the actor's running handler, so that
+        handler must not make it. A scope needs `rw` for the key. Raises `not_found` without such an alarm.
 
         Example:
             for alarm in cluster.inspect_actor("auctions/7").alarms:
                 cluster.retry_alarm("auctions/7", alarm.name)
         """
-        return self._loop.run(self._async.retry_alarm(key, name, timeout=timeout))
+        return self._loop.run(self._async.retry_alarm(key, alarm, timeout=timeout))
 
     def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
         """Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id.

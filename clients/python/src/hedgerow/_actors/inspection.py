@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import Any, Literal
 
 from protobuf import Oneof
 
@@ -10,6 +10,7 @@ from .._arguments import Seconds, check_type
 from .._from_wire import time_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
+from .._states.named_alarms import Alarm, name_of_alarm
 from .._transport.calls import Calls
 from .._transport.service import Service
 
@@ -110,8 +111,9 @@ async def inspect_actor(calls: Calls, key: str, timeout: Seconds | None) -> Acto
     )
 
 
-async def retry_alarm(calls: Calls, key: str, name: str, timeout: Seconds | None) -> bool:
-    check_type(str, key=key, name=name)
+async def retry_alarm(calls: Calls, key: str, alarm: Alarm[Any, object] | str | None, timeout: Seconds | None) -> bool:
+    check_type(str, key=key)
+    name = "" if alarm is None else alarm if isinstance(alarm, str) else name_of_alarm(alarm)
     request = pb.ChangeAlarmRequest(key=key, name=name, change=Oneof[Literal["retry"], bool]("retry", True))
     return (await calls.call(Service.change_alarm, request, "at_most_once", timeout)).changed
 

@@ -62,7 +62,7 @@ export const COMMANDS: Commands = {
     status: {
       summary: "print the leader, the members and the services attached to them",
       details:
-        "Prints the cluster as one node sees it: the leader, the members, and the processes of your service that are attached to them. An attached process leads and handles messages in the place of its node.",
+        "Prints the cluster as one node sees it: the leader, the members, and the processes of your service that are attached to them. An attached process leads and handles messages in the place of its node. It also lists the steps of actors that have run or waited for a second, and a warning with a fix for each problem, such as a hung handler, a full worker or a silent node.",
       load: () => import("./commands/status.ts"),
     },
     doctor: {

@@ -38,8 +38,8 @@ interface PageStyle<Column extends string> {
   readonly json: boolean;
   /** Titles of the table's columns, by the keys of the rows. */
   readonly columns: Readonly<Record<Column, string>>;
-  /** Remark for people if there are no rows. */
-  readonly none: string;
+  /** Remark for people if there are no rows; null for no remark. */
+  readonly none: string | null;
 }
 
 /** Prints each page of rows when it arrives. */
@@ -67,7 +67,7 @@ export async function printPages<Column extends string>(
     isFirst = false;
   }
   if (json) await write(isFirst ? "[]\n" : "]\n");
-  else if (isFirst) stderr.write(`${oneLine(none)}\n`);
+  else if (isFirst && none !== null) stderr.write(`${oneLine(none)}\n`);
 }
 
 /** Writes one line of JSON. */

@@ -321,9 +321,10 @@ export class KeyQueues {
     return explainDelay({ key: handler.key, ahead: waiter.ahead, waitedMs });
   }
 
-  #handlerOf({ message: { key, id }, since }: KeyQueue): BusyHandler {
+  #handlerOf({ message: { key, id, data }, since, work }: KeyQueue): BusyHandler {
     const busyMs = Math.round(this.clock.now() - since);
-    return { key, id, isActor: this.prefixOf(key) !== "", busyMs };
+    const step = this.prefixOf(key) === "" ? null : (work ?? { data });
+    return { key, id, step, busyMs };
   }
 }
 

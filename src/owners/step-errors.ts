@@ -18,12 +18,26 @@ export function directWriteError(key: string, code: "moved" | "conflict" = "move
   return new HedgerowError(code, `${problem}: change a state only through its handler`);
 }
 
-/** The error for a handler whose process has ended, or whose connection broke. */
-export function noResultError(key: string): HedgerowError {
-  const problem = `the step of ${JSON.stringify(key)} ended without a result, and nothing was stored`;
+/** The error for a handler whose process has ended or is silent, or whose connection broke. `cause` is the runner's error. */
+export function noResultError(key: string, cause?: HedgerowError): HedgerowError {
+  const worker = cause instanceof WorkerCrashError ? cause.worker : "";
+  const where = worker && ` in the worker ${worker}`;
+  const problem = `the step of ${JSON.stringify(key)} ended without a result${where}, and nothing was stored`;
   const fix =
-    "see in the service's log and restarts whether it crashed, was killed or lost its node";
-  return new HedgerowError("handler_failed", `${problem}: ${fix}`);
+    "see in the service's log and restarts whether it crashed, was killed, is frozen or lost its node";
+  // A caller's scope may lack the right to see the names of workers.
+  const facts = where === "" ? undefined : { foreignParts: [where] };
+  return new HedgerowError("handler_failed", `${problem}: ${fix}`, { facts });
+}
+
+/** A `StepRunner` throws it if a step's worker has died or stayed silent. `worker` is its name, or empty if that is unknown. */
+export class WorkerCrashError extends HedgerowError {
+  constructor(
+    message: string,
+    readonly worker: string,
+  ) {
+    super("outcome_unknown", message);
+  }
 }
 
 const CRASH_PROBLEMS = {

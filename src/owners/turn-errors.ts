@@ -1,6 +1,12 @@
 // The errors of messages that wait for their key's turn, or whose time ends in it.
 import { type ErrorCode, HedgerowError } from "../errors.ts";
 import { REPLY_MARGIN } from "../messaging/handler-runner.ts";
+import {
+  describeStepHandler,
+  type StepCause,
+  stepKindOf,
+  stepNameOf,
+} from "../portable/actors/step-names.ts";
 import { printedCommand } from "../runtime/printed-command.ts";
 import type { Caller } from "./callers.ts";
 import { storeUnavailableError } from "./store-errors.ts";
@@ -13,7 +19,8 @@ export interface BusyHandler {
   readonly key: string;
   /** The id of its message. */
   readonly id: string;
-  readonly isActor: boolean;
+  /** null unless the key is an actor. */
+  readonly step: StepCause | null;
   readonly busyMs: number;
 }
 
@@ -108,12 +115,15 @@ function finalDelayMs(restMs: number): number {
   return Math.ceil(restMs) + REPLY_MARGIN.maxMs;
 }
 
-function describeHandler({ key, id, busyMs }: BusyHandler): string {
-  return `the handler of key ${JSON.stringify(key)} has been busy with message ${id} for ${busyMs} ms`;
+function describeHandler({ key, id, step, busyMs }: BusyHandler): string {
+  const [kind, name] = [stepKindOf(step ?? {}), stepNameOf(step ?? {})];
+  const work =
+    kind === "call" && name === "" ? `message ${id}` : describeStepHandler({ kind, name });
+  return `the handler of key ${JSON.stringify(key)} has been busy with ${work} for ${busyMs} ms`;
 }
 
-function restartFix({ key, isActor }: BusyHandler): string {
-  return isActor
+function restartFix({ key, step }: BusyHandler): string {
+  return step !== null
     ? `restart the process that \`${printedCommand("actor show", [key])}\` names`
     : `restart the service at the node that \`${printedCommand("owner", [key])}\` names`;
 }

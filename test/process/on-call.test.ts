@@ -69,9 +69,9 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
   expect(await run("actor", "show", "payments/1")).toMatch(running);
   await leaveHung();
   const hung = `the method "charge" of "payments/1" has run for \\d+ s in the worker ${worker.name}, although its caller has left: if it does not end, restart the worker ${worker.name}`;
-  expect(await untilPrinted(["status"], new RegExp(hung))).toContain("running after its signal");
+  expect(await untilPrinted(["status"], new RegExp(hung))).toContain("canceled, still running");
   expect(await run("actor", "show", "payments/1")).toMatch(new RegExp(hung));
-  expect(await run("alarms")).toContain("payments/1|call charge|running after its signal");
+  expect(await run("alarms")).toContain("payments/1|call charge|canceled, still running");
   expect(await doctor()).toContainEqual(expect.stringMatching(`^FAIL steps: ${hung}`));
   const metrics = parseExposition(await (await fetch(`${home.url}/metrics`)).text());
   expect(sampleOf(metrics, "hedgerow_hung_step_seconds", '{prefix="payments/"}')).toBeGreaterThan(
@@ -118,6 +118,9 @@ test("status, doctor and actor show find a hung method, a full worker, a long qu
       expect(printed).not.toContain("has no worker");
     }
   }
+  expect((await doctor()).filter((line) => line.includes("members: "))).toEqual([
+    expect.stringMatching(`^members: warning: 1 node answers, but the node ${home.peer} is silent`),
+  ]);
   const beside = ["doctor", "--http-addr", new URL(home.url).host];
   expect((await cli(beside)).stdout).toMatch(/is silent: .*"kill -CONT"/);
   const direct = await cli(["status", "--server", home.url, "--timeout", "5s"]);

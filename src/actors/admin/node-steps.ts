@@ -21,7 +21,7 @@ import type { Owners } from "../../owners/owners.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { HandlerCalls, OpenHandlerCall } from "../steps/handler-calls.ts";
 import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
-import { type StepCause, stepKindOf, stepNameOf } from "../steps/step-names.ts";
+import { type StepCause, stepKindOf, stepNameOf } from "../../portable/actors/step-names.ts";
 
 /** Maximum handlers in one node's report. */
 const MAX_HANDLERS = 1_000;

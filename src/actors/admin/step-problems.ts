@@ -8,6 +8,7 @@ import type {
   StepProblemSchema,
   UnreportedNode,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { describeStepHandler } from "../../portable/actors/step-names.ts";
 import type { Deployment } from "./node-steps.ts";
 
 /** Milliseconds after which a handler hangs, if its signal has aborted. Most handlers end at their signals. */
@@ -25,7 +26,7 @@ type Problem = MessageInitShape<typeof StepProblemSchema>;
 type View = Pick<ListRunningStepsResponse, "steps" | "fullWorkers" | "unreported">;
 
 export const SILENT_FIX =
-  'if its process is paused, resume it, as with "kill -CONT"; otherwise kill it and start it again, or repair its network';
+  'if its process is paused, resume it, as with "kill -CONT"; otherwise end it, as with "kill -9", and start it again, or repair its network';
 const END_HUNG_FIX = 'end the handlers that hang, which "hedgerow status" lists';
 const HUNG_FIX = "and give the handler's own calls a timeout";
 
@@ -146,7 +147,7 @@ const RULES = {
     isWarning: true,
     groupOf: ({ key }) => key,
     explain: ({ key, kind, name, waitingCalls, longestWait }) => [
-      `${waitingCalls} calls wait for ${JSON.stringify(key)}, the first since ${secondsOf(longestWait)}, behind ${describeHandler({ kind, name })}`,
+      `${waitingCalls} calls wait for ${JSON.stringify(key)}, the first since ${secondsOf(longestWait)}, behind ${describeStepHandler({ kind, name })}`,
       "an actor runs one call at a time, so more workers do not help; call it less often, spread its work over more keys, or make its methods faster",
     ],
   },
@@ -182,13 +183,7 @@ function describeRun(step: RunningStep): string {
 }
 
 function describeStep(step: RunningStep): string {
-  return `${describeHandler(step)} of ${JSON.stringify(step.key)}`;
-}
-
-function describeHandler({ kind, name }: Pick<RunningStep, "kind" | "name">): string {
-  const noun = kind.replace("_", " ");
-  if (name === "") return kind === "alarm" ? "the alarm" : `a ${noun}`;
-  return `the ${kind === "call" ? "method" : noun} ${JSON.stringify(name)}`;
+  return `${describeStepHandler(step)} of ${JSON.stringify(step.key)}`;
 }
 
 function describeWaiting({ waitingCalls: count }: RunningStep): string {

@@ -8,9 +8,12 @@ import {
 } from "../../observe/trace-context.ts";
 import { isRelayed } from "../../owners/step-errors.ts";
 import { isRecordedRejection } from "../../portable/actors/call-id.ts";
+import { stepKindOf, stepNameOf } from "../../portable/actors/step-names.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { StepDurations } from "./step-durations.ts";
-import { stepKindOf, stepNameOf } from "./step-names.ts";
+
+/** Milliseconds after which an interrupted call counts under its method. A service refuses an unknown method at once. */
+const ACCEPTED_MS = 1_000;
 
 type StepContext = Parameters<StepRunner["run"]>[1];
 
@@ -67,7 +70,11 @@ export class HandlerCalls {
       this.#observe(call, name, true);
       return outcome;
     } catch (thrown) {
-      if (!isUncalled(thrown)) this.#observe(call, name, !isRefusal(thrown));
+      if (isUncalled(thrown)) throw thrown;
+      // Only a declared alarm fires, so no caller chooses its name.
+      const isAlarm = stepKindOf(request) === "alarm";
+      const ranMs = this.options.clock.now() - call.since;
+      this.#observe(call, name, isAlarm || !mayLackMethod(thrown, ranMs));
       throw thrown;
     } finally {
       this.#open.delete(call);
@@ -92,9 +99,9 @@ export function isUncalled(thrown: unknown): thrown is RelayError {
   return isRelayed(thrown, "unavailable", "overloaded", "no_handler", "timeout");
 }
 
-/** Whether the error leaves it open that the service has the method: it has refused the call, or the key has moved. */
-function isRefusal(thrown: unknown): boolean {
-  if (isRelayed(thrown, "moved", "canceled", "stopped")) return true;
+/** Whether the error leaves it open that the service has the method: it has refused the call, or had no time to. */
+function mayLackMethod(thrown: unknown, ranMs: number): boolean {
+  if (isRelayed(thrown, "moved", "canceled", "stopped")) return ranMs < ACCEPTED_MS;
   if (isRelayed(thrown, "rejected")) return !isRecordedRejection(thrown.error);
   return isRejected(thrown) && !isRecordedRejection(rejectedError(thrown));
 }

@@ -211,7 +211,7 @@ export class MessageSteps {
       // next owner, and a message that has killed this process would kill that one too.
       if (isRelayed(thrown, "outcome_unknown")) {
         deciding.onUnended();
-        throw noResultError(context.key);
+        throw noResultError(context.key, thrown.error);
       }
       outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
     }

@@ -1,6 +1,6 @@
 import { Histogram } from "../../observe/call-counts.ts";
 import type { Sample } from "../../observe/families.ts";
-import type { StepKind } from "./step-names.ts";
+import type { StepKind } from "../../portable/actors/step-names.ts";
 
 /** Upper bounds of the buckets in seconds. They are few, since each method has its own. */
 const BOUNDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120] as const;

@@ -6,14 +6,14 @@ import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 import { outcomeOfChange } from "../../attach/step-relay.ts";
 import { HedgerowError, Rejected, rejectedError } from "../../errors.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
-import { crashError, LoneCrashError } from "../../owners/step-errors.ts";
+import { crashError, LoneCrashError, WorkerCrashError } from "../../owners/step-errors.ts";
 import type { StepResult } from "./step-call.ts";
 
 const NO_REPLY = new Uint8Array();
 
 /** Returns the outcome of a step that a worker with these `handlers` may have begun, or throws the error for its end. */
 export function stepOutcomeOf(
-  { end, reply = NO_REPLY, change, rejection, failure = "" }: StepResult,
+  { end, reply = NO_REPLY, change, rejection, failure = "", process: worker = "" }: StepResult,
   { prefix, data, attempt }: StepRequest,
   owned: OwnedKey,
   handlers: ProcessStateHandlers,
@@ -34,7 +34,7 @@ export function stepOutcomeOf(
         ? { message: "the worker ended without a reply" }
         : crashError(failure, data === null ? "alarm" : "queued call");
     throw end === RunStepEnd.CRASHED
-      ? new HedgerowError("outcome_unknown", message)
+      ? new WorkerCrashError(message, worker)
       : new LoneCrashError(message);
   }
   // The loss of the key has aborted the handler's signal. Unlike a sidecar, a worker cannot have caused that loss.

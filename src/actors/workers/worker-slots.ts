@@ -4,7 +4,7 @@ import { SERVICE_BOUNDS } from "../../messaging/service-bounds.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import { nameShareOf } from "../alarms/attempts/attempt-names.ts";
 import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
-import type { StepKind } from "../steps/step-names.ts";
+import type { StepKind } from "../../portable/actors/step-names.ts";
 import type { StepCall } from "./step-call.ts";
 
 /** Maximum attempts of all prefixes in one worker. Messages keep the rest of its handlers. */

@@ -234,7 +234,8 @@ export class Worker {
         if (this.phase !== "serving")
           return { end: RunStepEnd.INTERRUPTED, mayRunMs: this.grant.openForMs };
         if (this.#hasHomePaused()) return { end: RunStepEnd.INTERRUPTED };
-        return { end: stopsInOrder(this.attachment) ? RunStepEnd.INTERRUPTED : crash };
+        if (stopsInOrder(this.attachment)) return { end: RunStepEnd.INTERRUPTED };
+        return { end: crash, process: this.attachment.process };
       case "failure":
         return await this.#resultOfFailure(delivered, outcome, crash);
     }

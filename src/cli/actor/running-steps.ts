@@ -2,7 +2,8 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import { SILENT_FIX } from "../../actors/admin/step-problems.ts";
-import { HedgerowError } from "../../errors.ts";
+import { isBareTimeout } from "../../client/transport/connection.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
 import {
   type ListRunningStepsRequestSchema,
   type ListRunningStepsResponse,
@@ -12,6 +13,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
 import type { HedgerowClient } from "../client.ts";
+import type { CliContext } from "../context.ts";
 import { keyText, table } from "../output.ts";
 
 /** Longer than the node waits for its peers. */
@@ -53,10 +55,28 @@ export async function readRunningSteps(
   }
 }
 
-/** The warning that the called node is silent. A balancer before it hides its name. */
-export function silentServerWarning(servers: readonly string[]): string {
-  const problem = `the node at ${servers.join(" or ")} is silent`;
-  return `warning: ${problem}: ${SILENT_FIX}; meanwhile, give --server another node\n`;
+/** Gives the advice for a called node that is silent: early as a warning, and again in the command's timeout. */
+export class SilentServer {
+  #advice: string | null = null;
+
+  constructor(
+    private readonly stderr: CliContext["stderr"],
+    private readonly servers: readonly string[],
+  ) {}
+
+  /** The `onSilent` of `readRunningSteps`. It names the URL, since a balancer hides the node's name. */
+  readonly warn = (): void => {
+    const problem = `the node at ${this.servers.join(" or ")} is silent`;
+    this.#advice = `${problem}: ${SILENT_FIX}; meanwhile, give --server another node`;
+    this.stderr.write(`warning: ${this.#advice}\n`);
+  };
+
+  /** Throws the error of one of the command's calls. After a warning, a timeout gets the advice. */
+  readonly rethrow = (error: unknown): never => {
+    if (this.#advice === null || !isBareTimeout(error)) throw error;
+    const facts = { why: this.#advice };
+    throw new HedgerowError("timeout", `${messageOf(error)}, since ${facts.why}`, { facts });
+  };
 }
 
 /** Addresses of the nodes that may still run, but do not respond. */
@@ -72,7 +92,7 @@ export function stepsTable(steps: readonly RunningStep[]): string {
   const rows = steps.map((step) => [
     keyText(step.key),
     `${step.kind.replace("_", " ")} ${step.name}`,
-    step.isAbandoned ? "running after its signal" : (STAGE_TEXTS[step.stage] ?? step.stage),
+    step.isAbandoned ? "canceled, still running" : (STAGE_TEXTS[step.stage] ?? step.stage),
     `${(msOf(step.age) / 1e3).toFixed(1)}s`,
     step.worker || "-",
     `${step.waitingCalls}`,

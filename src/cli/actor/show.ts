@@ -22,7 +22,7 @@ import {
   problemText,
   readRunningSteps,
   silentNodesOf,
-  silentServerWarning,
+  SilentServer,
   stepJson,
   stepsTable,
 } from "./running-steps.ts";
@@ -33,13 +33,17 @@ export default command({
   operands: ACTOR_OPERAND,
   flags: CLIENT_FLAGS,
   async run(context, config, [key = ""]) {
-    const onSilent = () => context.stderr.write(silentServerWarning(config.server));
+    const server = new SilentServer(context.stderr, config.server);
     const [[actor, cluster], queued] = await withClient(context, config, async (client, hints) => {
       // Only the cluster's view has the silent nodes that have dropped out of the member list.
       const seen = await Promise.all([
         client.getActor({ key }),
-        readRunningSteps(client, { prefix: key, limit: 1 }, { maxMs: config.timeout, onSilent }),
-      ]);
+        readRunningSteps(
+          client,
+          { prefix: key, limit: 1 },
+          { maxMs: config.timeout, onSilent: server.warn },
+        ),
+      ]).catch(server.rethrow);
       return [seen, await readFirstCalls(hints, key)] as const;
     });
     const { state, alarms, owner, declared, running } = actor;

@@ -3,10 +3,17 @@ import {
   type AlarmCountsResponse,
   AlarmPhase,
   type AlarmStatus,
-  type RunningStep,
+  type ListRunningStepsResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { prefixesOverlap } from "../../keys/state-prefixes/prefix-checks.ts";
-import { isNotable, readRunningSteps, stepJson, stepsTable } from "../actor/running-steps.ts";
+import {
+  isNotable,
+  problemJson,
+  problemText,
+  readRunningSteps,
+  stepJson,
+  stepsTable,
+} from "../actor/running-steps.ts";
 import { type HedgerowClient, withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -61,7 +68,8 @@ export default command({
         prefixes.length === 0
           ? { prefixes: [], partial: false }
           : await readCounts(context, client, prefix);
-      const running = prefixes.length === 0 ? [] : await readRunning(client, prefix);
+      const { steps: running, problems } =
+        prefixes.length === 0 ? { steps: [], problems: [] } : await readRunning(client, prefix);
       const selection = selectionOf(config);
       const pages = readAlarms(client, prefix, selection);
       if (json) {
@@ -69,6 +77,7 @@ export default command({
           prefixes: counts?.prefixes.map(alarmCountsJson) ?? null,
           partial: counts?.partial ?? true,
           ...(running.length > 0 && { running: running.map(stepJson) }),
+          ...(problems.length > 0 && { problems: problems.map(problemJson) }),
           alarms: (await Array.fromAsync(pages)).flat().map(alarmJson),
         });
       } else {
@@ -77,13 +86,16 @@ export default command({
         const causes = counts?.prefixes.flatMap(lateCauseLines) ?? [];
         if (causes.length > 0) stdout.write(`${table(causes.map((line) => [line]))}\n`);
         if (running.length > 0) stdout.write(`${stepsTable(running)}\n`);
+        const warnings = problems.map((each) => ["warning", problemText(each)]);
+        if (warnings.length > 0) stdout.write(`${table(warnings)}\n`);
         if (counts?.partial)
           stderr.write("the counts are estimates: the leader does not have all alarms in memory\n");
         const names = [
           ...(selection.retrying ? ["retrying"] : []),
           ...selection.phases.map(alarmPhaseName),
         ];
-        const none = `no alarm is ${names.join(" or ")}`;
+        // An alarm that hangs is in none of these phases.
+        const none = warnings.length > 0 ? null : `no alarm is ${names.join(" or ")}`;
         await printPages(context, cellsOf(pages), { json, columns: ALARM_COLUMNS, none });
       }
       return counts === null ? 1 : 0;
@@ -128,9 +140,12 @@ async function readCounts(
 }
 
 /** The oldest running alarms, and the other steps that have run for a while. Those delay the alarms of their keys. */
-async function readRunning(client: HedgerowClient, prefix: string): Promise<RunningStep[]> {
-  const { steps } = await readRunningSteps(client, { prefix });
-  return steps.filter((step) => step.kind === "alarm" || isNotable(step));
+async function readRunning(
+  client: HedgerowClient,
+  prefix: string,
+): Promise<Pick<ListRunningStepsResponse, "steps" | "problems">> {
+  const { steps, problems } = await readRunningSteps(client, { prefix });
+  return { steps: steps.filter((step) => step.kind === "alarm" || isNotable(step)), problems };
 }
 
 async function* readAlarms(

@@ -6,7 +6,7 @@ import {
   problemJson,
   readRunningSteps,
   silentNodesOf,
-  silentServerWarning,
+  SilentServer,
   stepJson,
   stepsTable,
 } from "../actor/running-steps.ts";
@@ -32,12 +32,12 @@ import {
 export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
-    const onSilent = () => context.stderr.write(silentServerWarning(config.server));
+    const server = new SilentServer(context.stderr, config.server);
     const [status, view] = await withClient(context, config, (client) =>
       Promise.all([
         client.status({ askReadiness: true, askProcesses: true }),
-        readRunningSteps(client, {}, { maxMs: config.timeout, onSilent }),
-      ]),
+        readRunningSteps(client, {}, { maxMs: config.timeout, onSilent: server.warn }),
+      ]).catch(server.rethrow),
     );
     const {
       node,
@@ -77,12 +77,15 @@ export default command({
       return;
     }
     const silent = silentNodesOf(view);
+    const cutLinks = workers?.cutLinks.filter(
+      ({ owner, home }) => !silent.includes(owner) && !silent.includes(home),
+    );
     const note = attach || workers || view.count > 0 ? missingStepsNote(view) : null;
     const warnings = [
       status.restoreHold ? [HOLD_PROBLEM, HOLD_FIX] : null,
       ...view.problems.map(({ problem, fix }) => [problem, fix]),
       ownerlessKeysProblem(status),
-      ...cutLinkProblems(workers?.cutLinks ?? []),
+      ...cutLinkProblems(cutLinks ?? []),
       ...(workers?.prefixes.map((prefix) => noWorkerProblem(prefix, attach, silent)) ?? []),
     ].filter((warning) => warning !== null);
     context.stdout.write(
@@ -92,7 +95,7 @@ export default command({
         status.scope === undefined
           ? ["token", token === "" ? "-" : token]
           : ["scope", status.scope],
-        ...(problem === "" ? [] : [["not ready", problem]]),
+        ...(problem === "" ? [] : [["not ready", readinessText(problem, silent)]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
         ...warnings.map((warning) => ["warning", warning.join(": ")]),
         ...gaps.map((gap) => [
@@ -100,7 +103,7 @@ export default command({
           `${gap.problem}: ${gap.fix}`,
         ]),
         ...(note === null ? [] : [["note", note]]),
-        ...(view.count === 0 ? [] : [["steps", `${view.count} running`]]),
+        ...(view.count === 0 ? [] : [["steps", `${view.count} running or waiting`]]),
         ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );
@@ -113,3 +116,10 @@ export default command({
     if (steps.length > 0) context.stdout.write(`\n${stepsTable(steps)}`);
   },
 });
+
+/** A node that has joined long ago also says "not joined yet" while its leader is silent. */
+function readinessText(problem: string, silentNodes: readonly string[]): string {
+  const named = problem.startsWith("not joined yet") ? problem.split(/[ ,]/) : [];
+  const awaited = silentNodes.find((address) => named.includes(address));
+  return awaited === undefined ? problem : `it waits for the silent node ${awaited}`;
+}

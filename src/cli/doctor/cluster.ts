@@ -3,6 +3,7 @@ import type {
   NodeProcesses,
   NodeReport,
   ProcessLimits,
+  StepProblem,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { SILENT_FIX } from "../../actors/admin/step-problems.ts";
 import { isUnsupported, LAST_RELEASE } from "../../members/release-guard.ts";
@@ -25,9 +26,13 @@ export function checkCluster(
   nodes: readonly NodeReport[],
   holder: string | null | undefined,
   attached: readonly NodeProcesses[] = [],
+  stepProblems: readonly StepProblem[] = [],
 ): Finding[] {
+  // The members' own reports say more: they wait longer, and tell a silent node from a cut link.
+  const addresses = new Set(nodes.map(({ address }) => address));
+  const unlisted = stepProblems.filter(({ node }) => node !== "" && !addresses.has(node));
   const [asked] = nodes;
-  if (asked === undefined) return [];
+  if (asked === undefined) return unlisted.map((each) => unlistedFinding(each));
   const responses = nodes.flatMap(({ address, condition }): NodeResponse[] =>
     condition === undefined ? [] : [{ ...condition, address }],
   );
@@ -36,7 +41,7 @@ export function checkCluster(
     problem.startsWith(sharedAddressProblem(address)),
   );
   return [
-    ...checkReach(asked.address, nodes),
+    ...checkMembers(asked.address, nodes, unlisted),
     ...responses.flatMap(({ address, problem }) =>
       problem === "" ? [] : [{ check: "ready", ok: false, says: `${address}: ${problem}` }],
     ),
@@ -50,12 +55,27 @@ export function checkCluster(
   ];
 }
 
+/** `unlisted`: the problems of silent nodes that are not among `nodes`, such as former members. */
+function checkMembers(
+  asked: string,
+  nodes: readonly NodeReport[],
+  unlisted: readonly StepProblem[],
+): Finding[] {
+  const unreached = checkReach(asked, nodes);
+  if (unreached.length > 0) return [...unreached, ...unlisted.map((each) => unlistedFinding(each))];
+  const count = `${nodes.length} ${nodes.length === 1 ? "node answers" : "nodes answer"}`;
+  if (unlisted.length === 0) return [passed("members", count)];
+  return unlisted.map((each) => unlistedFinding(each, `${count}, but `));
+}
+
+function unlistedFinding({ problem, fix, isWarning }: StepProblem, opening = ""): Finding {
+  return isWarning
+    ? passed("members", `warning: ${opening}${problem}: ${fix}`)
+    : failed("members", opening + problem, fix);
+}
+
 function checkReach(asked: string, nodes: readonly NodeReport[]): Finding[] {
   const silent = nodes.filter(({ error }) => error !== "");
-  if (silent.length === 0)
-    return [
-      passed("members", `${nodes.length} ${nodes.length === 1 ? "node answers" : "nodes answer"}`),
-    ];
   if (silent.length === nodes.length - 1 && silent.length > 1) {
     const problem = `${asked} reaches none of the other ${silent.length} nodes`;
     const fix = "check its network, and the firewalls and network policies for the peer port";

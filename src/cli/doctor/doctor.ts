@@ -99,6 +99,7 @@ export default command({
       answered?.cluster?.nodes ?? [],
       hasOwnLeader ? storage.leader : undefined,
       answered?.attach?.nodes,
+      steps?.problems,
     );
     const isHeld = running?.restoreHold === true;
     const canReadStore =
@@ -122,7 +123,7 @@ export default command({
       ...checkHandlerGaps(answered?.handlerGaps ?? [], ofNodes),
       ...checkProcesses(answered),
       ...checkWorkers(answered, steps === null ? [] : silentNodesOf(steps)),
-      ...checkSteps(steps, answered?.cluster?.nodes ?? []),
+      ...checkSteps(steps),
       ...(running === null ? [] : await asking.race(checkNodeAlarms(context, node.choice))),
       ...(canReadStore ? await asking.race(checkInbox(context, node.choice, isHeld)) : []),
       ...(canReadStore ? await asking.race(checkSharedSchedules(context, node.choice)) : []),

@@ -72,7 +72,7 @@ testInBrowser(
       return (await row.locator("td").allTextContents()).join("|").replace(/\d+ s/, "AGE");
     };
     expect(await cellsOf("pay")).toBe(
-      `orders/<b>1</b>|call pay|running after its signal|AGE|${name}|0`,
+      `orders/<b>1</b>|call pay|canceled, still running|AGE|${name}|0`,
     );
     expect(await cellsOf("label")).toBe(`orders/2|alarm label|running|AGE|${name}|0`);
     await expectUsable();

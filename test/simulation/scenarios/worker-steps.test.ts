@@ -1,5 +1,7 @@
 // A step's way from its owner through a home to a worker. The workers run the real client.
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
+import { withoutForeignParts } from "../../../src/rpc/foreign-parts.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { NO_LINK_FAULTS } from "../attach/node-link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -80,6 +82,19 @@ test("a worker that is cut off aborts its step before its attachment expires, an
   expect([story.value(late), story.handlers.seen]).toEqual(["handler_failed", [0]]);
   expect(warnings.join()).toContain("the worker's lease was not renewed in time");
   expect(warnings.join()).not.toMatch(/shard|grant/);
+});
+
+test("the caller of a worker that falls silent in its step learns its name, unless it has a scope", () => {
+  const story = new WorkerStory();
+  const { name, machine } = story.addWorker();
+  story.handlers.beforeMessage = untilAborted;
+  const sent = story.start("games/1", "move");
+  story.pass(100);
+  machine.kill(); // its connections stay open, as those of a frozen process do
+  const error = HedgerowError.from(story.outcome(sent).error);
+  expect(error.code).toBe("handler_failed");
+  expect(error.message).toMatch(new RegExp(`result in the worker ${name}, .* is frozen`));
+  expect(withoutForeignParts(error)).toContain("ended without a result, and nothing was stored");
 });
 
 test("a closing worker ends its quick step, and its slow one runs again in another worker", () => {

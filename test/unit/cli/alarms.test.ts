@@ -5,12 +5,16 @@ import { createFetchHandler } from "@connectrpc/connect/protocol";
 import { checkAlarms } from "../../../src/cli/doctor/alarms.ts";
 import { createClient } from "../../../src/client/client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { AlarmPhase, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  AlarmPhase,
+  ActorService,
+  HedgerowService,
+} from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { toConnectError } from "../../../src/rpc/errors.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 
-type Methods = Partial<ServiceImpl<typeof HedgerowService>>;
+type Methods = Partial<ServiceImpl<typeof HedgerowService> & ServiceImpl<typeof ActorService>>;
 
 const OLDER_LEADER = "the leader rings no alarms: update it";
 /** The token of the next page, by that of a page. The second page is empty. */
@@ -32,7 +36,9 @@ function refuse(): never {
 }
 
 function serveMethods(replaced: Methods = {}): string {
-  const { handlers } = createConnectRouter().service(HedgerowService, { ...METHODS, ...replaced });
+  const { handlers } = createConnectRouter()
+    .service(HedgerowService, { ...METHODS, ...replaced })
+    .service(ActorService, { listRunningSteps: () => ({}), ...replaced });
   const routes = Object.fromEntries(
     handlers.map((handler) => [handler.requestPath, createFetchHandler(handler)]),
   );
@@ -125,4 +131,23 @@ test("doctor warns of an alarm whose name the service no longer declares", async
 test("doctor says nothing of alarms without state prefixes, or at a node without a log", async () => {
   expect(await findings({ statePrefixes: () => ({}) })).toEqual([]);
   expect(await findings({ statePrefixes: refuse })).toEqual([]);
+});
+
+test("alarms prints the problem of a hung alarm with its fix, and does not say that all is well", async () => {
+  const problem = { kind: "hung", key: "orders/1", problem: "it hangs", fix: "restart it" };
+  const hung: Methods = {
+    alarms: () => ({}),
+    listRunningSteps: () => ({ steps: [{ key: "orders/1", kind: "alarm" }], problems: [problem] }),
+  };
+  const { stdout, stderr } = await alarms([], hung);
+  expect(stdout).toMatch(/^warning +it hangs: restart it$/m);
+  expect(stdout + stderr).not.toContain("no alarm is");
+  expect(JSON.parse((await alarms(["--json"], hung)).stdout).problems).toEqual([problem]);
+  expect((await alarms([], { alarms: () => ({}) })).stderr).toContain("no alarm is");
+});
+
+test("a failed alarm is running during an attempt, as in the clients", async () => {
+  const alarm = { key: "orders/1", phase: AlarmPhase.FAILED, running: { kind: "alarm" } };
+  const { stdout } = await alarms([], { alarms: () => ({ alarms: [alarm] }) });
+  expect(stdout).toMatch(/^orders\/1 +running/m);
 });

@@ -1,6 +1,6 @@
 // The attempts of a prefix divide its slots by their names, so one slow alarm or queued method stops no other.
 import type { StepRunner } from "../../../api/step-runner.ts";
-import { stepNameOf } from "../../steps/step-names.ts";
+import { stepNameOf } from "../../../portable/actors/step-names.ts";
 import { describeAlarm } from "../key-alarms.ts";
 
 /** Above the seven eighths that a backlog of queued calls takes, so a new call of the same method finds a slot. */

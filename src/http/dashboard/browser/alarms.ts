@@ -93,7 +93,7 @@ export function alarmList(alarms: readonly AlarmJson[]): HTMLElement {
 export function alarmLabel(alarm: AlarmJson): HTMLElement {
   const { name, phase, retrying, running, time, attempts = 0 } = alarm;
   const waiting = phase === LATE ? "late" : retrying ? "retrying" : "pending";
-  const state = phase === FAILED ? "failed" : running ? "running" : waiting;
+  const state = running ? "running" : phase === FAILED ? "failed" : waiting;
   const notes = [
     name,
     time && `due ${fullTime(Date.parse(time))}`,

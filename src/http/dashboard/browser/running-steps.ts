@@ -104,7 +104,7 @@ function stepLabel({ kind, name = "" }: RunningStepJson): string {
 }
 
 function stageLabel({ stage, isAbandoned }: RunningStepJson): HTMLElement {
-  if (isAbandoned) return element("span", { class: "state bad" }, "running after its signal");
+  if (isAbandoned) return element("span", { class: "state bad" }, "canceled, still running");
   const tone = stage === "handler" ? "good" : "warn";
   return element("span", { class: `state ${tone}` }, STAGES[stage] ?? stage);
 }

@@ -91,6 +91,16 @@ test("a running alarm is shown as running, with its process, and has a duration 
   ]);
 });
 
+test("the timeout of a call behind a slow step names that step's method or alarm", async () => {
+  const { node, actors, begun, startWait } = await startWaitingActors();
+  await startWait("shop", "1");
+  await node.actor(actors.shop, "2").with(LONG).order();
+  await until("the alarm fires", () => begun.includes("shop/2"));
+  const order = (id: string) => node.actor(actors.shop, id).with({ timeoutMs: 1_000 }).order();
+  await expect(order("1")).rejects.toThrow('has been busy with the method "wait" for');
+  await expect(order("2")).rejects.toThrow('has been busy with the alarm "charge" for');
+});
+
 test("a scope sees only the steps that it may read, and only the processes of those that it may write", async () => {
   const { node, startWait } = await startWaitingActors();
   // The foreign steps are the oldest, and would fill the limit.

@@ -6,11 +6,12 @@ import {
   MAX_PREFIXES,
   StepDurations,
 } from "../../../../src/actors/steps/step-durations.ts";
-import { stepNameOf } from "../../../../src/actors/steps/step-names.ts";
+import { stepNameOf } from "../../../../src/portable/actors/step-names.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { RelayError } from "../../../../src/messaging/relay-error.ts";
 import type { Histogram } from "../../../../src/observe/call-counts.ts";
 import { actor, method } from "../../../../src/index.ts";
+import type { Clock } from "../../../../src/runtime/runtime.ts";
 import { systemClock } from "../../../../src/runtime/system.ts";
 import { stepRunnerOf } from "../../../kit/step-runner.ts";
 
@@ -37,6 +38,25 @@ test("calls of methods that the service lacks share one histogram, and take no p
   const unknown = Array.from({ length: 500 }, (_, at) => `typo${at}`);
   const counts = await countsAfter(stepRunnerOf({ actors: [Plan] }), [...unknown, "start"]);
   expect(counts).toEqual({ "(other)": 500, start: 1 });
+});
+
+test.each([
+  ["a method", 60_000, '{"method":"hang"}', "hang"],
+  ["an alarm", 0, null, "sync"],
+  ["a method that the service may lack", 0, '{"method":"typo"}', "(other)"],
+])("%s that its worker's stop interrupts after %d ms is counted", async (_, ms, message, name) => {
+  let now = 0;
+  const run = () => {
+    now += ms;
+    return Promise.reject(new RelayError(new HedgerowError("moved", "the step was interrupted")));
+  };
+  const durations = new StepDurations();
+  const clock = { now: () => now } as Clock;
+  const calls = new HandlerCalls({ clock, runner: { alarmTimeoutMs: () => null, run }, durations });
+  const data = message === null ? null : new TextEncoder().encode(message);
+  const request = { prefix: "plans/", state: null, alarmAt: null, data, alarmName: "sync" };
+  await expect(calls.run(request, {} as never)).rejects.toThrow("interrupted");
+  expect(durations.samples().map(({ labels }) => labels.name)).toEqual([name]);
 });
 
 test("a call that reaches no handler has no duration", async () => {

@@ -1,5 +1,5 @@
-import { parseJsonObject } from "../../portable/values/faithful-json.ts";
-import { CALL_LEVELS, isTooDeep } from "../../portable/values/json-depth.ts";
+import { parseJsonObject } from "../values/faithful-json.ts";
+import { CALL_LEVELS, isTooDeep } from "../values/json-depth.ts";
 import { decodeUtf8 } from "../../runtime/utf8.ts";
 
 /** Matches the beginning of the JSON of a call to an actor, as all clients write it, and captures the method's name. */
@@ -32,4 +32,11 @@ export function stepNameOf({ data, isQueued, alarmName = "" }: StepCause): strin
   const text = typeof data === "string" ? data : decodeUtf8(data);
   const method = isTooDeep(text, CALL_LEVELS) ? null : parseJsonObject(text)?.method;
   return typeof method === "string" && METHOD_NAME.test(method) ? method : "";
+}
+
+/** The handler of a step in a sentence, such as `the method "charge"`. */
+export function describeStepHandler({ kind, name }: { kind: string; name: string }): string {
+  const noun = kind.replace("_", " ");
+  if (name === "") return kind === "alarm" ? "the alarm" : `a ${noun}`;
+  return `the ${kind === "call" ? "method" : noun} ${JSON.stringify(name)}`;
 }

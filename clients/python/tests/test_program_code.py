@@ -295,3 +295,29 @@ time.sleep(30)
     with program(sys.executable, source, server.url) as child:
         status, output = child.end()
     assert (status, output.partition(",")[0]) == (1, "hedgerow: the client's loop has died")
+
+
+TRACED = """
+import hedgerow, sys, threading
+from opentelemetry import trace
+
+class HangingTracer(trace.NoOpTracer):
+    def start_span(self, *args, **options):
+        if threading.current_thread() is not threading.main_thread():
+            threading.Event().wait()  # as a span processor whose collector is silent
+        return super().start_span(*args, **options)
+class Provider(trace.TracerProvider):
+    def get_tracer(self, *args, **options):
+        return HangingTracer()
+trace.set_tracer_provider(Provider())
+
+address, lease = sys.argv[1], int(sys.argv[2])
+with hedgerow.connect(address) as client, client.lock("traced", lease=lease, timeout=30) as held:
+    print("lost:", held.lost.wait(1.1 * lease))
+"""
+
+
+def test_a_tracer_that_hangs_costs_no_lock(node: Node) -> None:
+    with program(sys.executable, TRACED, node.url, str(LEASE)) as traced:
+        assert traced.readline() == "lost: False\n"
+        assert traced.end()[0] == 0

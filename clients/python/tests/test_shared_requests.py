@@ -237,6 +237,12 @@ def test_each_call_has_its_own_token(new_callers: Connect, tmp_path: Path) -> No
         assert (len(callers.proxy.batches), callers.start("keys").result()[-2:]) == (3, ["w/0", "w/1"])
 
 
+def test_a_lone_call_has_its_trace_context(callers: Callers, name: str) -> None:
+    with trace.use_span(trace.NonRecordingSpan(trace.SpanContext(1, 1, False, trace.TraceFlags(1)))):
+        callers.start("get", name).result(LONG)
+    assert callers.proxy.requests[-1].headers["traceparent"] == f"00-{1:032}-{1:016}-01"
+
+
 def test_each_call_has_its_own_trace_context(callers: Callers, name: str) -> None:
     with callers.blocked("get", 3):
         gets = [callers.start("get", name)]

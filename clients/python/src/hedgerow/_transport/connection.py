@@ -24,6 +24,7 @@ from .service import Service
 from .shared_requests import SharedRequests
 from .socket_client import check_no_proxy
 from .token_source import Token, TokenSource
+from .trace_headers import trace_headers
 from .waiting_call import grace_of
 from .wire_errors import connection_error, silent_stream_error, stream_errors
 
@@ -171,7 +172,8 @@ class Connection:
     ) -> AsyncGenerator[Response]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
         timeout = first_timeout or idle_timeout
-        responses = method(self.service(), request, headers=await self.read_headers(timeout), timeout_ms=None)
+        headers = {**trace_headers(), **await self.read_headers(timeout)}
+        responses = method(self.service(), request, headers=headers, timeout_ms=None)
         try:
             while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
                 timeout = idle_timeout

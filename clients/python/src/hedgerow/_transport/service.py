@@ -19,6 +19,7 @@ from .._gen.hedgerow.v1.hedgerow_connect import (
 from .._runtime.fork import is_forked
 from .client_socket import TlsFiles
 from .socket_client import SocketClient
+from .trace_headers import trace_headers
 from .wire_errors import ENCODING_ERRORS, connection_error, encoding_error, response_error, with_route_fix
 
 STREAM_TYPE = "application/connect+proto"
@@ -53,7 +54,8 @@ class Service(HedgerowServiceClient, ActorServiceClient, InboxServiceClient, Run
             self._http = cast(pyqwest.Client, self._transport)
         else:
             self.blocking = BlockingService(self.address, options, self.on_stopping)
-            self._transport = pyqwest.HTTPTransport(**options)
+            # A span would run the program's span processors on the loop that renews.
+            self._transport = pyqwest.HTTPTransport(**options, enable_otel=False)
             self._http = pyqwest.Client(self._transport)
         super().__init__(self.address, http_client=self._http, send_compression=None, accept_compression=())
 
@@ -81,14 +83,14 @@ class Service(HedgerowServiceClient, ActorServiceClient, InboxServiceClient, Run
     ) -> Awaitable[pyqwest.FullResponse]:
         """Makes a unary call, whose response the caller judges."""
         url = f"{self.address}/{service}/{method}"
-        return self._http.post(url, {**_UNARY_HEADERS, **headers}, content)
+        return self._http.post(url, {**_UNARY_HEADERS, **trace_headers(), **headers}, content)
 
     def post_stream(
         self, method: str, headers: Mapping[str, str], content: bytes
     ) -> AbstractAsyncContextManager[pyqwest.Response]:
         """Opens a server stream, whose envelopes the caller writes and reads."""
         url = f"{self.address}/{_SERVICE}/{method}"
-        return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
+        return self._http.stream("POST", url, {**_STREAM_HEADERS, **trace_headers(), **headers}, content)
 
     async def close(self) -> None:
         if self.blocking is not None:

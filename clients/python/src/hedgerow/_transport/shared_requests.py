@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, cast
 
-from opentelemetry import context, propagate
 from protobuf import Message
 from protobuf.wkt import Duration
 
@@ -13,6 +12,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
 from .call_queue import LATE_AFTER, CallQueue
 from .service import Service, encode
+from .trace_headers import trace_headers
 from .waiting_call import WaitingCall
 from .wire_errors import interrupted_error, not_sent_error
 
@@ -20,7 +20,6 @@ _MAX_CALL_BYTES = 64 * 1024
 """A larger call gains little from sharing, and would delay the small ones."""
 _TRACE_HEADERS = frozenset({"traceparent", "tracestate"})
 _NO_WAIT = Duration()
-_NO_TRACE: Mapping[str, str] = {}
 
 
 class _Route(NamedTuple):
@@ -81,7 +80,7 @@ class SharedRequests:
             finally:
                 queue.end_request(send_alone)
 
-        content, trace = encode(request), _trace_headers()
+        content, trace = encode(request), trace_headers()
         if not _fits_batch(content, trace, timeout):
             return await send_alone(timeout)
         call = WaitingCall(route.method, content, headers, trace, timeout, may_wait, self.loop.create_future())
@@ -108,7 +107,7 @@ class SharedRequests:
             finally:
                 queue.end_blocking_request(send_alone)
 
-        content, trace = encode(request), _trace_headers()
+        content, trace = encode(request), trace_headers()
         if not _fits_batch(content, trace, timeout):
             return send_alone(timeout)
         call = WaitingCall(route.method, content, headers, trace, timeout, may_wait=False, future=None)
@@ -176,15 +175,6 @@ def _route_of(request: object) -> _Route | None:
 def _fits_batch(content: bytes, trace: Mapping[str, str], timeout: float) -> bool:
     """A large call would delay the others, and a hurried one could end in the queue. A batch carries no baggage."""
     return len(content) <= _MAX_CALL_BYTES and timeout > LATE_AFTER and (not trace or _TRACE_HEADERS.issuperset(trace))
-
-
-def _trace_headers() -> Mapping[str, str]:
-    """The headers that the transport would add for the caller's OpenTelemetry context."""
-    if not context.get_current():
-        return _NO_TRACE
-    headers: dict[str, str] = {}
-    propagate.inject(headers)
-    return headers
 
 
 def _withdrawn_error() -> HedgerowError:

@@ -1,0 +1,14 @@
+from collections.abc import Mapping
+
+from opentelemetry import context, propagate
+
+_NO_TRACE: Mapping[str, str] = {}
+
+
+def trace_headers() -> Mapping[str, str]:
+    """The headers that continue the caller's OpenTelemetry context."""
+    if not context.get_current():
+        return _NO_TRACE
+    headers: dict[str, str] = {}
+    propagate.inject(headers)
+    return headers

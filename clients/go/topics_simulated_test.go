@@ -82,7 +82,7 @@ func TestWaitForAConfirmationHasTheClientsTimeoutUnderALaterDeadline(t *testing.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		began := time.Now()
-		expectError(t, errOf(client.Subscribe(ctx, "topic")), hedgerow.ErrTimeout, "did not respond")
+		expectError(t, errOf(client.Subscribe(ctx, "topic")), hedgerow.ErrTimeout, "not confirmed in time")
 		expect(t, time.Since(began), "10s")
 	})
 }

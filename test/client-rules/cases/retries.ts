@@ -133,7 +133,7 @@ const PAUSES: readonly Case[] = [
     name: "the timeout of a call names its fix",
     steps: [
       [SEND.call, { request: "Send", respond: "nothing" }],
-      { fails: "timeout", saying: "runs, or raise" },
+      { fails: "timeout", saying: "doctor`, or raise" },
     ],
   },
   {

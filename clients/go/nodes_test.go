@@ -96,9 +96,9 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 		}
 	}
 	for range count {
-		address := freeAddress()
+		peerAddress, address := freeAddresses()
 		node := exec.Command(command[0], command[1:]...)
-		node.Args = append(node.Args, "serve", "--peer-addr", freeAddress(), "--http-addr", address, "--client-token-file", "tokens")
+		node.Args = append(node.Args, "serve", "--peer-addr", peerAddress, "--http-addr", address, "--client-token-file", "tokens")
 		node.Args = append(node.Args, "--lease", survivableLease.String())
 		node.Args, node.Dir = append(node.Args, flags...), folder
 		node.Env = append(os.Environ(), "HEDGEROW_DEMO_REPLIES=true")
@@ -120,13 +120,15 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 	return urls, stop, nil
 }
 
-// refusingURL refuses connections. The node of another test could take a freeAddress.
+// refusingURL refuses connections. The node of another test could take a free address.
 const refusingURL = "http://127.0.0.1:1"
 
-func freeAddress() string {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	return listener.Addr().String()
+// freeAddresses keeps the first port until it has the second, since the system may give a released port again at once.
+func freeAddresses() (first, second string) {
+	one, other := must(net.Listen("tcp", "127.0.0.1:0")), must(net.Listen("tcp", "127.0.0.1:0"))
+	defer one.Close()
+	defer other.Close()
+	return one.Addr().String(), other.Addr().String()
 }
 
 // connect fills in the shared nodes, their token, and a timeout that outlasts a stall.
